@@ -31,10 +31,9 @@ type AdminCall = {
   readonly token?: string;
   /** Sends the token itself: see old-hosts.ts. */
   readonly sendsToken?: boolean;
-  readonly timeoutMs: number;
   /** Keep connections open between calls. */
   readonly agents?: Readonly<Record<'http' | 'https', Agent>>;
-};
+} & ({ readonly timeoutMs: number } | { readonly signal: AbortSignal });
 
 /** With TLS first where this node has it, as the others most likely do; and the other way if they don't. */
 export async function askNode({ secrets, s3_tls }: Pick<NodeConfig, 'secrets' | 's3_tls'>, request: AdminCall): Promise<NodeReply> {
@@ -51,10 +50,10 @@ export async function askNode({ secrets, s3_tls }: Pick<NodeConfig, 'secrets' | 
 type Attempt = NodeReply & { readonly speaksNoTls?: boolean };
 
 async function ask(call: AdminCall & { token: string }, scheme: 'http' | 'https'): Promise<Attempt> {
-  const { member, route, body: sent, token, timeoutMs, agents } = call;
+  const { member, route, body: sent, token, agents } = call;
   const proof = call.sendsToken === true ? token : proofFor({ token, route, body: sent, node: member.id, nowMs: wallMs() });
   const headers = { authorization: `Bearer ${proof}`, 'user-agent': 'openlake' };
-  const request = { headers, rejectUnauthorized: false, signal: AbortSignal.timeout(timeoutMs) };
+  const request = { headers, rejectUnauthorized: false, signal: 'signal' in call ? call.signal : AbortSignal.timeout(call.timeoutMs) };
   try {
     const { status, body } = await httpRequest(`${scheme}://${joinEndpoint(member.address, member.admin_port)}${route}`, {
       ...request,

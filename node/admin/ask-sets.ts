@@ -2,6 +2,7 @@
 import type { NodeConfig } from '../config/schema.ts';
 import type { SetFacts, SlotFacts } from '../layout/health.ts';
 import { factsByOwners, withMissedWrites } from '../layout/slot-reports.ts';
+import { mergeSlowMembers, withSlowSlots } from '../layout/slow-members.ts';
 import type { Layout } from '../layout/succession.ts';
 import { writtenOffSets } from '../layout/write-off.ts';
 import { parseJson } from '../text/json.ts';
@@ -28,9 +29,10 @@ export async function askSets({ nodes, layout }: Pick<NodeConfig, 'nodes'> & { r
   // A member that rejects the proof is running, as one of 0.2.0 during an upgrade is. Its sets must not count as lost.
   const rejecting = new Set(views.filter(({ status }) => status === 401).map(({ nodeId }) => nodeId));
   const corrected = (slot: SlotFacts): SlotFacts => (rejecting.has(slot.node) ? { ...slot, condition: 'Unreported' } : slot);
+  const slow = mergeSlowMembers(views.map(({ view }) => view));
   const sets = placed.map((set) => {
     const facts = factsByOwners(set, reports.get(set.id) ?? []);
-    return { ...facts, slots: facts.slots.map(corrected) };
+    return withSlowSlots({ ...facts, slots: facts.slots.map(corrected) }, slow);
   });
   return withMissedWrites(sets, hints);
 }

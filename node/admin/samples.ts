@@ -5,6 +5,7 @@ import type { MetricKey, Sample } from '../metrics/definitions.ts';
 import { cacheSamples } from './caches.ts';
 import { healStates, hintsHeld } from './heal.ts';
 import { linkSamples } from './link-samples.ts';
+import { viewSlowMembers } from './slow-members.ts';
 
 /** The samples of a status. */
 export function engineSamples(status: EngineStatus): Sample[] {
@@ -45,6 +46,9 @@ export function engineSamples(status: EngineStatus): Sample[] {
       sample('peerRdmaBytes', { peer: String(peer.node), direction: 'delivered' }, peer.rdmaDeliveredBytes),
       sample('peerRdmaFailures', { peer: String(peer.node) }, peer.rdmaFailures),
     ]),
+    ...viewSlowMembers(status).map(({ node, cause, drive }) =>
+      sample('memberSlow', { peer: String(node), cause: cause.toLowerCase(), drive: cause === 'Drive' ? String(drive) : '' }, 1),
+    ),
     ...portSamples(status),
     ...status.drives.flatMap(driveSamples),
     ...cacheSamples(status),

@@ -7,7 +7,9 @@ import { Type } from 'typebox';
 import { HostRecordSchema } from '../config/host/record.ts';
 import { SurveySchema } from '../config/layout-recovery.ts';
 import { NetworkView } from './network-schema.ts';
+import { SlowMemberView } from './slow-members.ts';
 
+export { LifecycleView } from './lifecycle-schema.ts';
 export { NETWORK_REASONS } from './network-schema.ts';
 export { RebalanceView } from './rebalance-schema.ts';
 
@@ -79,6 +81,8 @@ export const SetsView = Type.Object(
     hintsHeld: Type.Optional(Type.Integer()),
     /** Links to the nodes that it has tried to reach. */
     peers: Type.Optional(Type.Array(PeerView)),
+    /** The nodes and drives of the whole cluster that requests avoid, if any. */
+    slowMembers: Type.Optional(Type.Array(SlowMemberView)),
   },
   closed,
 );
@@ -138,38 +142,6 @@ export const HealView = Type.Object(
     drives: Type.Array(DriveHealView),
     /** Keys whose writes the drives of other nodes missed, according to this node. */
     hintsHeld: Type.Integer(),
-  },
-  closed,
-);
-
-/** GET /v1/lifecycle: what lifecycle rules removed in the sets that drives of this node lead, since the process started. */
-export const LifecycleView = Type.Object(
-  {
-    sets: Type.Array(
-      Type.Object(
-        {
-          /** The drive that leads the set. */
-          index: Type.Integer(),
-          setId: Type.Integer(),
-          /** The bucket being scanned, if any. */
-          bucket: Type.String(),
-          /** Why the last pass was incomplete, if it was. */
-          reason: Type.String(),
-          passes: Type.Integer(),
-          /** When the last pass ended. */
-          endedAt: Type.Union([Type.String(), Type.Null()]),
-          objects: Type.Integer(),
-          /** Noncurrent versions. */
-          versions: Type.Integer(),
-          /** Expired delete markers. */
-          markers: Type.Integer(),
-          uploads: Type.Integer(),
-          /** Removals that failed, and are retried. */
-          failed: Type.Integer(),
-        },
-        closed,
-      ),
-    ),
   },
   closed,
 );
@@ -381,7 +353,6 @@ export type Redundancy = Type.Static<typeof Redundancy>;
 export type HealState = Type.Static<typeof HealState>;
 export type DriveHealView = Type.Static<typeof DriveHealView>;
 export type HealView = Type.Static<typeof HealView>;
-export type LifecycleView = Type.Static<typeof LifecycleView>;
 export type SlotView = Type.Static<typeof SlotView>;
 export type SetView = Type.Static<typeof SetView>;
 export type PeerView = Type.Static<typeof PeerView>;

@@ -9,6 +9,7 @@ import type { DriveStatus, EngineStatus } from '../engine/addon.ts';
 import { assessSet, withoutHealing } from '../layout/health.ts';
 import { quorums } from '../layout/quorum.ts';
 import { slotFacts } from '../layout/slot-reports.ts';
+import { withSlowSlots } from '../layout/slow-members.ts';
 import { writtenOffSets } from '../layout/write-off.ts';
 import { counterOf, healStates, RELEASED_NAMES } from './heal.ts';
 import type { DriveView, Redundancy, SetView, SlotView } from './schemas.ts';
@@ -23,7 +24,7 @@ export type DriveHealth = Pick<DriveView, 'index' | 'state' | 'reason'> & {
 /** The drives of other nodes, by node ID. */
 export type PeerDrives = ReadonlyMap<number, readonly DriveHealth[]>;
 
-type Status = Pick<EngineStatus, 'drives' | 'peers'>;
+type Status = Pick<EngineStatus, 'drives' | 'peers' | 'slowMembers'>;
 
 export function driveHealth(drive: DriveStatus): DriveHealth {
   const { index, state, reason } = drive;
@@ -48,7 +49,7 @@ export function viewSets(config: NodeConfig, status: Status, peerDrives: PeerDri
       const seen = node === config.node.id ? viewDrive(drive, own) : viewPeer({ node, drive }, status, peerDrives);
       return { slot, nodeId: node, drive, ...seen };
     });
-    const { state, voting, reason } = assessSet({ ...set, slots: slots.map(slotFacts) });
+    const { state, voting, reason } = assessSet(withSlowSlots({ ...set, slots: slots.map(slotFacts) }, status.slowMembers ?? []));
     const { write, read } = quorums(set);
     const why = reason === '' ? {} : { reason };
     return { id, data, parity, writeQuorum: write, readQuorum: read, voting, state: withoutHealing(state), ...why, slots };

@@ -3,34 +3,17 @@
  *
  * Exit codes: 0 every erasure set accepts writes, 1 one does not or no host answers, 2 usage error.
  */
-import { Value } from 'typebox/value';
-import { askNode, type Member } from '../admin/ask-node.ts';
+import { askNode } from '../admin/ask-node.ts';
 import { REPORT_ROUTE } from '../admin/proof.ts';
 import type { ClusterStatus } from '../cluster-api/contract.ts';
 import { layoutOf } from '../config/layout-record.ts';
-import type { NodeConfig } from '../config/schema.ts';
 import { wallMs } from '../engine/clock.ts';
 import { assess } from '../overview/assess.ts';
-import { clockOffsetMs, failureOf } from '../overview/collector.ts';
-import { type Observation, Report } from '../overview/report.ts';
-import { parseJson } from '../text/json.ts';
+import { observeHosts } from '../overview/observe-hosts.ts';
 import { textTable } from '../text/table.ts';
 import { transferLines } from '../text/transfer-summary.ts';
 import { parseCommandLine, runCommand, UsageError } from './run-command.ts';
 import { loadRunningConfig } from './running-config.ts';
-
-const TIMEOUT_MS = 5_000;
-
-async function observe(config: NodeConfig, member: Member): Promise<Observation> {
-  const askedMs = wallMs();
-  const { status, text } = await askNode(config, { member, route: REPORT_ROUTE, timeoutMs: TIMEOUT_MS });
-  const report = status === 200 ? parseJson(text) : undefined;
-  const known = { id: member.id, address: member.address, traffic: [] };
-  if (Value.Check(Report, report) && report.node === member.id)
-    return { ...known, report, isCurrent: true, clockOffsetMs: clockOffsetMs(report, wallMs() - askedMs) };
-  // This command has no peer links, so a host counts as down if its admin port is.
-  return { ...known, isCurrent: false, clockOffsetMs: 0, failure: failureOf(status), ...(status === 0 && { linkFailure: text }) };
-}
 
 function describe(name: string, { state, headline, summary, problems, nodes, transfers }: ClusterStatus): string {
   const rows = nodes.map(({ id, details, ...node }) => [
@@ -60,7 +43,7 @@ await runCommand('status', async () => {
   if (values.config === undefined) throw new UsageError("--config is required: expected a host's file");
   const { config, wishes } = await loadRunningConfig(values.config);
   if (wishes === undefined) throw new Error(`an operator manages ${values.config}: use the status command of its cluster`);
-  const members = await Promise.all(config.nodes.map((member) => observe(config, member)));
+  const members = await observeHosts(config.nodes, (member, signal) => askNode(config, { member, route: REPORT_ROUTE, signal }));
   const site = { platform: 'hosts', namespace: '', cluster: config.cluster.name } as const;
   const status = assess({ nowMs: wallMs(), site, layout: layoutOf(config), members, traffic: [] });
   console.log(values.json === true ? JSON.stringify(status, null, 2) : describe(config.cluster.name, status));

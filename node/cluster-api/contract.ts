@@ -62,7 +62,7 @@ export type DriveStatus = {
   readonly index: number;
   /** Empty if its node has never reported. */
   readonly path: string;
-  /** Unreachable: its node is. */
+  /** Suspect: it serves, but reports errors or is slow. Unreachable: its node is. */
   readonly state: 'Healthy' | 'Healing' | 'Suspect' | 'Failed' | 'Unreachable' | 'Unused';
   readonly reason: string;
   readonly setId: number | null;
@@ -76,7 +76,7 @@ export type NodeStatus = {
   readonly id: number;
   readonly name: string;
   readonly address: string;
-  /** Degraded: it serves, but one of its drives does not. */
+  /** Degraded: it serves, but one of its drives does not, or it or a drive is slow. */
   readonly state: 'Healthy' | 'Healing' | 'Degraded' | 'Starting' | 'Unreachable';
   readonly reason: string;
   readonly drives: readonly DriveStatus[];

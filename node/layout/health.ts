@@ -23,6 +23,8 @@ export type SlotFacts = {
   readonly reason?: string | undefined;
   /** Its drive rejects new data. */
   readonly full?: boolean | undefined;
+  /** Writes leave it out while they can. It still votes, but lacks recent writes whatever its node reports (slow-members.ts). */
+  readonly slow?: boolean | undefined;
   /** The number of objects that its drive lists as unrecoverable. */
   readonly unrecoverable?: number | undefined;
 };
@@ -57,7 +59,8 @@ export type SetAssessment = {
 
 export const isVoting = ({ condition }: SlotFacts): boolean => !['Unreachable', 'Failed', 'Blank'].includes(condition);
 export const hasData = (slot: SlotFacts): boolean => isVoting(slot) && slot.condition !== 'Backfilling';
-export const isRedundant = ({ condition }: SlotFacts): boolean => condition === 'Redundant';
+export const isSlow = ({ slow }: SlotFacts): boolean => slow === true;
+export const isRedundant = (slot: SlotFacts): boolean => slot.condition === 'Redundant' && !isSlow(slot);
 export const acceptsWrites = (slot: SlotFacts): boolean => isVoting(slot) && slot.full !== true;
 
 export function assessSet(set: SetFacts): SetAssessment {
@@ -65,9 +68,12 @@ export function assessSet(set: SetFacts): SetAssessment {
   const voting = slots.filter(isVoting).length;
   const unrecoverable = Math.max(0, ...slots.map((slot) => slot.unrecoverable ?? 0));
   const state = stateOf(set, unrecoverable);
-  const gaps = slots.flatMap(({ condition }, slot) =>
-    condition === 'Redundant' ? [] : [`slot ${slot} is ${condition === 'Unreported' ? 'not known to be fully redundant' : condition}`],
-  );
+  const gaps = slots.flatMap(({ node, condition, slow }, slot) => {
+    if (slow === true) return [`slot ${slot} of member ${node} is slow`];
+    return condition === 'Redundant'
+      ? []
+      : [`slot ${slot} is ${condition === 'Unreported' ? 'not known to be fully redundant' : condition}`];
+  });
   return {
     state,
     voting,
@@ -85,7 +91,7 @@ function stateOf(set: SetFacts, unrecoverable: number): HealthState {
   // A drive that is being backfilled has no shard of an earlier version, and cannot confirm that there is none.
   if (set.slots.filter(hasData).length < read) return 'Offline';
   if (writable < write) return 'ReadOnly';
-  if (writable < size || unrecoverable > 0) return 'Degraded';
+  if (writable < size || unrecoverable > 0 || set.slots.some(isSlow)) return 'Degraded';
   return set.slots.some(({ condition }) => condition === 'Healing' || condition === 'Backfilling') ? 'Healing' : 'Healthy';
 }
 
@@ -105,8 +111,12 @@ export function fewestShards(set: SetFacts): number {
 function reasonsOf(set: SetFacts, state: HealthState): string[] {
   const [worst] = set.slots.toSorted((left, right) => (right.unrecoverable ?? 0) - (left.unrecoverable ?? 0));
   const lost = worst?.unrecoverable ?? 0;
-  const bySlot = set.slots.flatMap(({ node, drive, condition, reason, full }, slot) => {
-    const faults = [...(condition === 'Redundant' || condition === 'Unreported' ? [] : [condition]), ...(full === true ? ['full'] : [])];
+  const bySlot = set.slots.flatMap(({ node, drive, condition, reason, full, slow }, slot) => {
+    const faults = [
+      ...(condition === 'Redundant' || condition === 'Unreported' ? [] : [condition]),
+      ...(full === true ? ['full'] : []),
+      ...(slow === true ? ['slow'] : []),
+    ];
     return faults.length === 0
       ? []
       : [`slot ${slot} (node ${node}, drive ${drive}) is ${faults.join(' and ')}${reason ? `: ${reason}` : ''}`];

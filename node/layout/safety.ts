@@ -12,7 +12,7 @@
  * | is replaced in a stopped cluster | k shards of every version, whichever slots missed it, and members that fence it |
  * | is confirmed to be powered off | k slots with data, and enough members that are up or are replaced with it |
  */
-import { acceptsWrites, assessSet, fewestShards, hasData, isRedundant, isVoting, type SetFacts, type SlotFacts } from './health.ts';
+import { acceptsWrites, assessSet, fewestShards, hasData, isRedundant, isSlow, isVoting, type SetFacts, type SlotFacts } from './health.ts';
 import { maximumPerNode, type PlacedCoding } from './layout.ts';
 import { defaultWriteQuorum, quorums, slotsToRebuild } from './quorum.ts';
 
@@ -49,9 +49,20 @@ export function setsOf<Set extends SetFacts>(sets: readonly Set[], node: number)
 
 /** Why the node must keep running for now; undefined if it may stop. */
 export function whyNotStopped(sets: readonly SetFacts[], restart: Restart): Refusal | undefined {
-  const own = setsOf(sets, restart.node);
+  const own = setsOf(sets, restart.node).map((set) => withoutOwnSlowness(set, restart.node));
   const refusals = [...own.map((set) => lacksShards(set, restart)), ...own.map((set) => lacksQuorum(set, restart))];
   return refusals.find((refusal) => refusal !== undefined);
+}
+
+/**
+ * A node does not wait for its own slowness, which a restart may end. The writes that it misses are on the other slots, and only those are
+ * counted. The hints are taken to be for it, as they are for a node that is down.
+ */
+function withoutOwnSlowness(set: SetFacts, node: number): SetFacts {
+  const isOwn = (slot: SlotFacts): boolean => slot.node === node && isSlow(slot) && hasData(slot);
+  if (!set.slots.some(isOwn)) return set;
+  const slots = set.slots.map((slot): SlotFacts => (isOwn(slot) ? { ...slot, condition: 'Redundant', slow: false } : slot));
+  return { ...set, slots, missedWrites: 0 };
 }
 
 /** The slots of a set without a node. `left` are the fully redundant ones, and `missing` describes the others. */
@@ -61,7 +72,7 @@ function remainderOf({ slots }: SetFacts, { node, unavailable }: Target) {
     const why = unavailable?.get(id);
     if (why !== undefined) return [`member ${id}, whose node ${why}`];
     const lacking = its.filter((slot) => !isRedundant(slot)).length;
-    return lacking === 0 ? [] : [`${lacking} of ${its.length} drives of member ${id}`];
+    return lacking === 0 ? [] : [`${lacking} of ${its.length} drives of member ${id}${its.some(isSlow) ? ' (slow)' : ''}`];
   });
   return { others, missing, left: others.filter((slot) => isRedundant(slot) && unavailable?.has(slot.node) !== true) };
 }

@@ -1,5 +1,5 @@
 /** Turns what nodes report about slots (GET /v1/sets) into the facts that health.ts assesses. */
-import { isVoting, type SetFacts, type SlotCondition, type SlotFacts } from './health.ts';
+import { isSlow, isVoting, type SetFacts, type SlotCondition, type SlotFacts } from './health.ts';
 import type { ErasureSet } from './layout.ts';
 import { codingOf } from './quorum.ts';
 
@@ -47,11 +47,13 @@ export function factsByOwners(set: ErasureSet, reports: readonly SetReport[]): S
   return { id: set.id, ...codingOf(set), slots: facts };
 }
 
+const missesWrites = ({ slots }: SetFacts): boolean => slots.some((slot) => !isVoting(slot) || isSlow(slot));
+
 /**
  * Attributes the hints that all nodes hold to sets. Nodes do not report which slots they are for. A serving slot receives its hints within
- * seconds, so the remaining ones are for sets with an unavailable slot.
+ * seconds, so the remaining ones are for sets with an unavailable or slow slot.
  */
 export function withMissedWrites<Set extends SetFacts>(sets: readonly Set[], hints: number): Set[] {
-  const isComplete = sets.every(({ slots }) => slots.every(isVoting));
-  return sets.map((set) => ({ ...set, missedWrites: isComplete || !set.slots.every(isVoting) ? hints : 0 }));
+  const isComplete = !sets.some(missesWrites);
+  return sets.map((set) => ({ ...set, missedWrites: isComplete || missesWrites(set) ? hints : 0 }));
 }

@@ -263,6 +263,11 @@ export const metricDefinitions = {
   peerConnected: gauge('openlake_peer_connected', ['peer'], '1 if the connection to the peer is up.'),
   peerEncrypted: gauge('openlake_peer_encrypted', ['peer'], '1 if the connection to the peer uses mTLS.'),
   peerRoundTripSeconds: gauge('openlake_peer_round_trip_seconds', ['peer'], 'Round-trip time to the peer, while it is connected.'),
+  memberSlow: gauge(
+    'openlake_member_slow',
+    ['peer', 'cause', 'drive'],
+    '1 while the member `peer`, which may be this node, is [slow](../operating/troubleshooting.md#a-member-is-slow); otherwise absent. By cause: node, link, drive.',
+  ),
   receiveWindow: gauge('openlake_peer_receive_window_bytes', [], 'Receive window: bytes that peers may have in flight to this node.'),
   inFlightBytes: gauge('openlake_peer_in_flight_bytes', [], 'Granted bytes in flight to this node.'),
   grantedBytes: counter('openlake_peer_granted_bytes_total', ['urgency'], 'Bytes granted to peers, by urgency: read, upload, healing.'),

@@ -13,6 +13,7 @@ import { assessMembers } from './members.ts';
 import { nodeProblems } from './node-problems.ts';
 import type { Observation } from './report.ts';
 import { assessSets, clusterTolerance } from './safety.ts';
+import { slowProblems } from './slow-problems.ts';
 import { storageProblems } from './storage-problems.ts';
 import { verdictOf } from './verdict.ts';
 import { type Site, settingsOf } from './wording.ts';
@@ -40,7 +41,7 @@ export function assess({ nowMs, site, layout, members: observations, traffic }: 
   );
   const facts: Facts = { nowMs, site, members, sets, rebalance: summarizeRebalance(layout, moves) };
   const tolerance = { writes: clusterTolerance(sets, 'writes'), reads: clusterTolerance(sets, 'reads') };
-  const problems = [...nodeProblems(facts), ...storageProblems(facts), ...bucketProblems(facts)];
+  const problems = [...nodeProblems(facts), ...slowProblems(facts), ...storageProblems(facts), ...bucketProblems(facts)];
   return {
     timeMs: nowMs,
     ...verdictOf(facts, tolerance),

@@ -4,6 +4,8 @@ import type { DriveStatus, NodeStatus } from '../cluster-api/contract.ts';
 import { isVoting, type SlotFacts } from '../layout/health.ts';
 import type { ErasureSet } from '../layout/layout.ts';
 import { slotFacts } from '../layout/slot-reports.ts';
+import { markSlow, mergeSlowMembers, slownessOf } from '../layout/slow-members.ts';
+import { type SlowMember, slowPart } from '../text/slow-member.ts';
 import type { DriveReport, Observation, Report } from './report.ts';
 import { latestRates } from './traffic.ts';
 
@@ -23,6 +25,8 @@ export type Member = {
   /** Only if it is current. */
   readonly report: Report | undefined;
   readonly drives: readonly Drive[];
+  /** What is slow of it, apart from drives that do not serve. */
+  readonly slow: readonly SlowMember[];
 };
 
 type Place = { readonly node: number; readonly index: number; readonly setId: number | null; readonly slot: number | null };
@@ -30,7 +34,8 @@ type Place = { readonly node: number; readonly index: number; readonly setId: nu
 export function assessMembers(observations: readonly Observation[], sets: readonly ErasureSet[]): Member[] {
   const places = sets.flatMap(({ id, slots }) => slots.map(({ node, drive }, slot): Place => ({ node, index: drive, setId: id, slot })));
   const byNode = Map.groupBy(places, ({ node }) => node);
-  return observations.map((observed) => assessMember(observed, byNode.get(observed.id) ?? []));
+  const slow = mergeSlowMembers(observations.map(({ report, isCurrent }) => (isCurrent ? report : undefined)));
+  return observations.map((observed) => assessMember(observed, byNode.get(observed.id) ?? [], slow));
 }
 
 /** The nodes that run and have lost a running peer which has lost them too. One side alone may describe a restart that is over. */
@@ -43,15 +48,18 @@ export function partitioned(members: readonly Member[]): Member[] {
   return counted.toSorted((left, right) => right.cuts - left.cuts).map(({ member }) => member);
 }
 
-function assessMember(observed: Observation, places: readonly Place[]): Member {
+function assessMember(observed: Observation, places: readonly Place[], listed: readonly SlowMember[]): Member {
   const { id, address, linkFailure, failure, isCurrent } = observed;
   const isGone = linkFailure !== undefined && failure !== undefined;
   const report = isCurrent && !isGone ? observed.report : undefined;
   const unused = (observed.report?.drives ?? [])
     .filter(({ index }) => !places.some((place) => place.index === index))
     .map(({ index }): Place => ({ node: id, index, setId: null, slot: null }));
-  const drives = [...places, ...unused].toSorted((left, right) => left.index - right.index).map((place) => assessDrive(place, observed));
-  const state = stateOf(linkFailure, report, drives);
+  const drives = [...places, ...unused]
+    .toSorted((left, right) => left.index - right.index)
+    .map((place) => withSlowness(assessDrive(place, observed), listed));
+  const slow = listed.filter((entry) => drives.some((drive) => drive.isVoting && slownessOf(drive.facts, listed) === entry));
+  const state = stateOf(linkFailure, report, { drives, slow });
   const status = {
     id,
     name: observed.report?.name ?? `node ${id}`,
@@ -60,7 +68,7 @@ function assessMember(observed: Observation, places: readonly Place[]): Member {
     drives: drives.map((drive) => drive.status),
     details: report === undefined || state.state === 'Unreachable' ? null : detailsOf(report, observed),
   };
-  return { observed, status, report, drives };
+  return { observed, status, report, drives, slow };
 }
 
 function detailsOf(report: Report, { traffic }: Observation): NodeStatus['details'] {
@@ -72,7 +80,7 @@ function detailsOf(report: Report, { traffic }: Observation): NodeStatus['detail
 function stateOf(
   linkFailure: string | undefined,
   report: Report | undefined,
-  drives: readonly Drive[],
+  { drives, slow: [slow] }: Pick<Member, 'drives' | 'slow'>,
 ): Pick<NodeStatus, 'state' | 'reason'> {
   const waitsFor = report?.waitsFor ?? '';
   if (/^(starting|joining)/.test(waitsFor)) return { state: 'Starting', reason: waitsFor };
@@ -80,8 +88,17 @@ function stateOf(
   const find = (state: DriveStatus['state']): DriveStatus | undefined => drives.find(({ status }) => status.state === state)?.status;
   const [failed, healing] = [find('Failed'), find('Healing')];
   if (failed !== undefined) return { state: 'Degraded', reason: `drive ${failed.index} has failed` };
+  if (slow !== undefined) return { state: 'Degraded', reason: `${slowPart(slow)} is slow` };
   if (healing !== undefined) return { state: 'Healing', reason: `drive ${healing.index} is healing` };
   return { state: 'Healthy', reason: report === undefined ? 'connected, but it reports no details' : waitsFor };
+}
+
+/** A slow drive is Suspect. The console of an older node could not draw a new state. */
+function withSlowness(drive: Drive, listed: readonly SlowMember[]): Drive {
+  const slow = slownessOf(drive.facts, listed);
+  if (slow === undefined) return drive;
+  const shown = drive.status.state === 'Healthy' && ({ state: 'Suspect', reason: `${slowPart(slow)} is slow` } as const);
+  return { ...drive, facts: markSlow(drive.facts, listed), status: { ...drive.status, ...shown } };
 }
 
 function assessDrive({ node, index, setId, slot }: Place, { report: last, isCurrent, linkFailure }: Observation): Drive {

@@ -3,6 +3,7 @@ import { NETWORK_REASONS, type NetworkReason } from '../admin/network-schema.ts'
 import type { Problem } from '../cluster-api/contract.ts';
 import { neededValue } from '../config/memory-need.ts';
 import { count } from '../text/count.ts';
+import { causeOf } from '../text/slow-member.ts';
 import { spell } from '../text/transfer-reasons.ts';
 import { cacheLoss, type Facts, type Finding, problemOf } from './findings.ts';
 import { type Member, partitioned } from './members.ts';
@@ -172,6 +173,8 @@ function timeProblems({ members, site, nowMs }: Facts): Problem[] {
 function reportProblems({ members, site }: Facts): Problem[] {
   const mute = members.filter(({ report, observed }) => report === undefined && observed.linkFailure === undefined);
   const failing = (failure: string): Member[] => mute.filter(({ observed }) => observed.failure === failure);
+  // The admin port of a slow node is slow too. A slow drive does not explain it.
+  const silent = failing('silent').filter(({ slow }) => slow.every((entry) => causeOf(entry) === 'Drive'));
   const verbs = ['reports no details', 'report no details'] as const;
   const unknown = 'Drive failures and traffic there are not shown.';
   const older = failing('unsupported');
@@ -189,7 +192,7 @@ function reportProblems({ members, site }: Facts): Problem[] {
     }),
   );
   return [
-    ...nodeProblem(failing('silent'), ({ status }) => ({
+    ...nodeProblem(silent, ({ status }) => ({
       severity: 'warning',
       verbs,
       cause: `The peer port responds, but the admin port does not. ${unknown}`,

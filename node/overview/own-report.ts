@@ -7,6 +7,7 @@ import { nicNames, shortageOf } from '../admin/memory-advice.ts';
 import type { NodeState } from '../admin/node-state.ts';
 import { viewSet } from '../admin/rebalance.ts';
 import { driveHealth } from '../admin/sets.ts';
+import { slowMembersField } from '../admin/slow-members.ts';
 import type { DriveStatus, EngineStatus, RdmaStatus } from '../engine/addon.ts';
 import { monotonicMs, wallMs } from '../engine/clock.ts';
 import type { Certificates } from './certificates.ts';
@@ -56,6 +57,7 @@ export function ownReport({ state, history, certificates, names }: Sources, stat
     configRefusal: refusal,
     restartKeys: [...restartKeys],
     lostPeers: history.lostPeers(nowMs),
+    ...(status && slowMembersField(status)),
     drives: config.drives.flatMap(viewDrive),
     rebalance: status?.rebalance.map((set) => viewSet(set, names)) ?? [],
     links: viewLinks(status ?? {}),

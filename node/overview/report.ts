@@ -2,6 +2,7 @@
 import { Type } from 'typebox';
 import { NetworkView } from '../admin/network-schema.ts';
 import { LinkView, MemoryNeedView, RebalanceView, Redundancy, TransferView } from '../admin/schemas.ts';
+import { SlowMemberView } from '../admin/slow-members.ts';
 
 const TlsMode = Type.Enum(['off', 'offered', 'required']);
 const NumberOrNull = Type.Union([Type.Number(), Type.Null()]);
@@ -64,6 +65,8 @@ export const Report = Type.Object({
   restartKeys: Type.Array(Type.String()),
   /** Members to which its link has been down for longer than a reconnect takes. */
   lostPeers: Type.Array(Type.Integer()),
+  /** Of the whole cluster, if there are any. */
+  slowMembers: Type.Optional(Type.Array(SlowMemberView)),
   /** Empty until its data plane runs. */
   drives: Type.Array(DriveReport),
   rebalance: RebalanceView.properties.sets,

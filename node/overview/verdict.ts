@@ -1,6 +1,6 @@
 /** Whether the data is safe, as a state, a headline and a summary. Pure. */
 import type { ClusterStatus, HealthState, Tolerance } from '../cluster-api/contract.ts';
-import { acceptsWrites, assessSet, mayLackShards } from '../layout/health.ts';
+import { acceptsWrites, assessSet, isSlow, mayLackShards, type SlotFacts } from '../layout/health.ts';
 import { count } from '../text/count.ts';
 import type { Facts } from './findings.ts';
 import { partitioned } from './members.ts';
@@ -87,11 +87,18 @@ function available(state: HealthState, facts: Facts, tolerance: Tolerances): Ver
     const restoring = `Reads and writes work. Full redundancy is being restored${scopeOf(state, facts)}.`;
     return verdict(`Your data is ${isSafe ? 'safe' : 'available'}, and healing`, restoring, risk);
   }
-  const missing = `Reads and writes work without ${count(drives.filter((drive) => !acceptsWrites(drive.facts)).length, 'drive')}.`;
+  const missing = describeMissing(drives.map((drive) => drive.facts));
   if (isAtRisk) return verdict('Your data is at risk', missing, risk);
   const stopsWrites = isExhausted(tolerance.writes, 'nodes');
   const next = risk || (stopsWrites ? 'One more node failure could stop writes.' : '');
   return verdict(`Your data is ${isSafe ? 'safe' : 'available'}, with less redundancy`, missing, next);
+}
+
+function describeMissing(slots: readonly SlotFacts[]): string {
+  const absent = slots.filter((slot) => !acceptsWrites(slot)).length;
+  const slow = count(slots.filter(isSlow).length, 'slow drive');
+  if (absent === 0) return `Reads and writes work, and avoid ${slow}.`;
+  return `Reads and writes work without ${count(absent, 'drive')}${slots.some(isSlow) ? `, and with ${slow}` : ''}.`;
 }
 
 /** Empty if reads survive the next failure, or if that is not known. */

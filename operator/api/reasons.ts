@@ -184,6 +184,18 @@ const table = {
   StorageAddressMissing: { place: 'Member', impact: 'its TCP traffic uses the InternalIP, which may be slower' },
   StorageNetworkUnreachable: { place: 'Member', impact: 'its traffic with some peers uses the InternalIP, which may be slower' },
   FasterInterfaceIdle: { place: 'Member', impact: 'the slower interface limits its TCP traffic' },
+  SlowNode: {
+    place: 'Member',
+    impact: 'requests avoid its drives: new objects have less redundancy, and restarts and drains of its neighbors may wait',
+  },
+  SlowLink: {
+    place: 'Member',
+    impact: 'requests avoid its drives: new objects have less redundancy, and restarts and drains of its neighbors may wait',
+  },
+  SlowDrive: {
+    place: 'Member',
+    impact: 'requests avoid the drive: new objects have less redundancy, and restarts and drains of its neighbors may wait',
+  },
   DrivesHealing: { place: 'Member', impact: 'none: restarts and drains treat these drives as unavailable until they are healed' },
   PodFailed: { place: 'Member', impact: 'the member is unavailable' },
   NodeCordoned: { place: 'Member', impact: 'restarts and drains treat the member as unavailable' },

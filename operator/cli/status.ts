@@ -3,6 +3,7 @@ import { count } from '../../node/text/count.ts';
 import { formatDuration } from '../../node/text/duration.ts';
 import { summarizeLink } from '../../node/text/link-summary.ts';
 import { formatSize } from '../../node/text/size.ts';
+import { causeOf, SLOW_REMEDIES, slowEvidence, slowPart } from '../../node/text/slow-member.ts';
 import { textTable } from '../../node/text/table.ts';
 import { formatTimestamp } from '../../node/text/time.ts';
 import { transferLines } from '../../node/text/transfer-summary.ts';
@@ -68,6 +69,7 @@ function describe(report: StatusReport): string {
       : [
           `unrecoverable: at least ${count(unrecoverable, 'object')} cannot be read: restore from a backup what GET /v1/heal lists, and delete the listed versions`,
         ]),
+    ...slowLines(report),
     '',
     textTable([
       ['NODE', 'ID', 'STATE', 'PID', 'RESTARTS', 'S3', 'ENGINE', 'DRIVES'],
@@ -93,6 +95,17 @@ function describe(report: StatusReport): string {
     ...rdmaLines(report.nodes),
     ...(report.transfers === undefined ? [] : ['', ...transferLines(report.transfers)]),
   ].join('\n');
+}
+
+export function slowLines({
+  slowMembers = [],
+  nodes,
+}: Pick<StatusReport, 'slowMembers'> & { readonly nodes: readonly Pick<NodeReport, 'id' | 'name'>[] }): string[] {
+  const nameOf = (node: number): string => nodes.find(({ id }) => id === node)?.name ?? `node ${node}`;
+  return slowMembers.map((slow) => {
+    const what = `${slowPart(slow)} has been slow for ${formatDuration(slow.seconds)}`;
+    return `${nameOf(slow.node)}: ${what} (${slowEvidence(slow, nameOf)}): ${SLOW_REMEDIES[causeOf(slow)]}`;
+  });
 }
 
 function linkLines(nodes: readonly NodeReport[]): string[] {

@@ -1,13 +1,15 @@
 /** The status of a local cluster: processes from the state file, drives and erasure sets from the nodes' admin API. */
 import type { DriveView, LinkView, RdmaView } from '../../node/admin/schemas.ts';
 import { joinEndpoint } from '../../node/config/check.ts';
+import { mergeSlowMembers } from '../../node/layout/slow-members.ts';
+import type { SlowMember } from '../../node/text/slow-member.ts';
 import { summarizeTransfers, type TransferCount, type TransferSummary } from '../../node/text/transfer-summary.ts';
 import type { PoolStatus, RebalanceStatus } from '../api/rebalance.ts';
 import { drivesPerNode } from '../api/rules.ts';
 import type { MemberStatus } from '../api/status.ts';
 import { portsOf } from '../desired/config.ts';
-import { type AdminAccess, fetchInfo, fetchReports, fetchSetHealth } from '../observe/admin-client.ts';
-import { isWritable, type SetHealth, withObjects, withStoppedNodes } from '../plan/health/sets.ts';
+import { type AdminAccess, fetchInfo, fetchReports, fetchViews } from '../observe/admin-client.ts';
+import { isWritable, mergeSetViews, type SetHealth, withObjects, withStoppedNodes } from '../plan/health/sets.ts';
 import { describePools, describeRebalance } from '../plan/pools/states.ts';
 import { consoleUrl } from './console-url.ts';
 import { readAdminTls } from './directory/admin-tls.ts';
@@ -74,6 +76,8 @@ export type StatusReport = {
   readonly layout: { readonly epoch: number; readonly hash: string } | null;
   readonly nodes: readonly NodeReport[];
   readonly sets: readonly SetHealth[];
+  /** Absent if no node or drive is slow. */
+  readonly slowMembers?: readonly SlowMember[];
   readonly pools: readonly PoolStatus[];
   /** Absent if no objects are moved or purged, or the cluster is not running. */
   readonly rebalance?: RebalanceStatus;
@@ -95,11 +99,13 @@ export async function localStatus(paths: DataPaths): Promise<StatusReport> {
   const access = adminAccess(paths, { state, token: secrets.adminToken });
   const scheme = access.tls?.isRequired === true ? 'https' : 'http';
   const running = supervisor !== undefined || state.pods.some((pod) => isAlive(pod.process));
-  const [nodes, reported, reports] = await Promise.all([
+  const [nodes, views, reports] = await Promise.all([
     Promise.all(members.map((member) => nodeReport(member, { state, paths, access, isWatched: supervisor !== undefined }))),
-    layout === undefined ? [] : fetchSetHealth({ members, layout }, access),
+    layout === undefined ? [] : fetchViews(members, access),
     running ? fetchReports(members, access) : [],
   ]);
+  const reported = layout === undefined ? [] : mergeSetViews(layout, { views, nowMs: access.nowMs(), nodes: members.length });
+  const slowMembers = mergeSlowMembers(views);
   const stopped = nodes.filter(({ pid }) => running && pid === null).map(({ id }) => id);
   const sets = withStoppedNodes(reported, { stopped, bootstrapped: state.bootstrapped });
   const pools = layout === undefined ? [] : describePools(state.cluster.spec.pools, { members, layout }, reports);
@@ -118,6 +124,7 @@ export async function localStatus(paths: DataPaths): Promise<StatusReport> {
     layout: layout === undefined ? null : { epoch: layout.epoch, hash: layout.hash },
     nodes,
     sets,
+    ...(slowMembers.length > 0 && { slowMembers }),
     pools: pools.map((pool) => {
       const message = state.holds?.[pool.name];
       return message === undefined ? pool : { ...pool, message };

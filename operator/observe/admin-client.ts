@@ -15,7 +15,10 @@ export type AdminAccess = {
   readonly adminPort: number;
   readonly portOffsets?: PortOffsets | undefined;
   readonly token: string;
+  /** How long a connection may be silent. */
   readonly timeoutMs: number;
+  /** Ends all requests. */
+  readonly deadline?: AbortSignal;
   /** The pinned certificates of the nodes; undefined without TLS. */
   readonly tls?: AdminTls | undefined;
   /** The clock that timestamps the responses. */
@@ -24,6 +27,12 @@ export type AdminAccess = {
 
 /** Each gets four connections. More TLS handshakes at once could exhaust the timeout of healthy members on the operator's own CPU. */
 const MEMBERS_AT_ONCE = 64;
+
+/**
+ * All requests to a member end after this many timeouts. A slow one may never be silent for long, and while it is awaited, the views of
+ * the others age until their sets are Unknown.
+ */
+const TIMEOUTS_PER_MEMBER = 3;
 
 /** The responses of these members, by ID. */
 export async function fetchAnswers(asked: readonly (readonly [MemberStatus, AdminAccess])[]): Promise<Map<number, ObservedAnswer>> {
@@ -36,7 +45,8 @@ export async function fetchAnswers(asked: readonly (readonly [MemberStatus, Admi
   return new Map(answers);
 }
 
-export async function fetchAnswer(member: MemberStatus, access: AdminAccess): Promise<ObservedAnswer> {
+export async function fetchAnswer(member: MemberStatus, given: AdminAccess): Promise<ObservedAnswer> {
+  const access = { ...given, deadline: AbortSignal.timeout(TIMEOUTS_PER_MEMBER * given.timeoutMs) };
   const [info, config, view, report] = await Promise.all([
     fetchInfo(member, access),
     getJson(member, '/v1/config', access).catch(() => undefined),
@@ -82,7 +92,7 @@ export async function fetchInfo(member: MemberStatus, access: AdminAccess): Prom
   try {
     return (await getJson(member, '/v1/info', access)) as InfoView;
   } catch (error) {
-    return { error: messageOf(error) };
+    return { error: access.deadline?.aborted === true ? `${member.address} responds too slowly` : messageOf(error) };
   }
 }
 
@@ -91,17 +101,28 @@ export async function fetchSetHealth(
   cluster: { readonly members: readonly MemberStatus[]; readonly layout: LayoutStatus },
   access: AdminAccess,
 ): Promise<SetHealth[]> {
-  const answers = await Promise.all(cluster.members.map((member) => fetchView(member, access)));
-  const views = answers.filter((view) => view !== undefined);
+  const views = await fetchViews(cluster.members, access);
   return mergeSetViews(cluster.layout, { views, nowMs: access.nowMs(), nodes: cluster.members.length });
+}
+
+/** Of the members that respond. */
+export async function fetchViews(members: readonly MemberStatus[], access: AdminAccess): Promise<NodeView[]> {
+  const answers = await Promise.all(members.map((member) => fetchView(member, access)));
+  return answers.filter((view) => view !== undefined);
 }
 
 async function fetchView(member: MemberStatus, access: AdminAccess): Promise<NodeView | undefined> {
   try {
     // Nodes of earlier releases ignore the scope, and send every set.
-    const { sets, otherSets, hintsHeld, peers } = (await getJson(member, '/v1/sets?scope=own', access)) as SetsView;
+    const { sets, otherSets, hintsHeld, peers, slowMembers } = (await getJson(member, '/v1/sets?scope=own', access)) as SetsView;
     const optional = { ...(hintsHeld === undefined ? {} : { hintsHeld }), ...(peers && { peers }), ...(otherSets && { otherSets }) };
-    return { nodeId: member.id, atMs: access.nowMs(), sets: await withDriveDetails(sets, member, access), ...optional };
+    return {
+      nodeId: member.id,
+      atMs: access.nowMs(),
+      sets: await withDriveDetails(sets, member, access),
+      ...optional,
+      ...(slowMembers && { slowMembers }),
+    };
   } catch {
     return undefined;
   }
@@ -127,12 +148,13 @@ async function withDriveDetails(sets: SetsView['sets'], member: MemberStatus, ac
 const MAX_BODY_BYTES = 16 * 1024 * 1024;
 
 async function getJson(member: MemberStatus, path: string, access: AdminAccess): Promise<unknown> {
-  const { timeoutMs, token } = access;
+  const { timeoutMs, token, deadline: signal } = access;
+  signal?.throwIfAborted();
   const port = access.adminPort + (access.portOffsets?.[member.nodeName] ?? 0);
   const connection = access.tls === undefined ? undefined : await connectPinned({ address: member.address, port, timeoutMs }, access.tls);
   const url = `http://${joinEndpoint(member.address, port)}${path}`;
   const headers = { authorization: `Bearer ${token}` };
-  const { status, body } = await httpRequest(url, { headers, connection, idleTimeoutMs: timeoutMs, maximumBytes: MAX_BODY_BYTES });
+  const { status, body } = await httpRequest(url, { headers, connection, signal, idleTimeoutMs: timeoutMs, maximumBytes: MAX_BODY_BYTES });
   if (status !== 200) throw new Error(`${url} returned status ${status}`);
   try {
     return JSON.parse(body);

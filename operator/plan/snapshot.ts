@@ -6,6 +6,7 @@
 import type { ConfigView, HealView, InfoView, SurveyView } from '../../node/admin/schemas.ts';
 import type { NodeReport } from '../../node/layout/progress.ts';
 import type { SlotReport } from '../../node/layout/slot-reports.ts';
+import type { SlowMember } from '../../node/text/slow-member.ts';
 import type { ClusterStatus } from '../api/status.ts';
 import type { ClusterSecrets } from '../desired/config.ts';
 import type { Platform } from '../desired/platform.ts';
@@ -127,6 +128,8 @@ export type NodeView = {
   readonly otherSets?: readonly number[] | undefined;
   /** Number of hints that it holds for writes that other nodes' drives missed; undefined if not reported. */
   readonly hintsHeld?: number | undefined;
+  /** The members of the whole cluster that are slow, if any. */
+  readonly slowMembers?: readonly SlowMember[] | undefined;
   /** Its links to other nodes; undefined if not reported. */
   readonly peers?: readonly { readonly nodeId: number; readonly connected: boolean; readonly encrypted: boolean }[] | undefined;
 };

@@ -129,6 +129,11 @@ export const REMEDIES: Readonly<Record<string, Readonly<Record<string, readonly 
     ],
   },
   'Clock skew': { text: [['native/simulation/tests/hot_key.rs', 'writes_again_when_its_clock_is_right']] },
+  'A member is slow': {
+    '`SlowNode`': [{ neverRun: 'raising the CPU request of a starved node' }],
+    '`SlowLink`': [{ neverRun: 'repairing a real network link that is slow' }],
+    '`SlowDrive`': [driveReplaced],
+  },
   'Requests are slow': {
     '`storage_ms`': [slowLog],
     '`memory_ms`': [slowLog, memoryRaised],

@@ -3,7 +3,9 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox';
 import type { FastifyBaseLogger, FastifyInstance, RawServerDefault } from 'fastify';
+import { Type } from 'typebox';
 import { wallMs } from '../../engine/clock.ts';
+import { slownessOf } from '../../layout/slow-members.ts';
 import { renderMetrics } from '../../metrics/registry.ts';
 import { bucketSamples } from '../bucket-samples.ts';
 import { memorySamples } from '../memory-samples.ts';
@@ -19,6 +21,8 @@ const REDUNDANCY_ROUTES = [
   { route: '/wholez', success: 'whole', field: 'heal' },
 ] as const;
 
+const RedundancyQuery = Type.Object({ slow: Type.Enum(['count', 'ignore'], { default: 'count' }) });
+
 /** /readyz, /redundancyz, /metrics */
 export function addHealthRoutes(server: TypedServer, state: NodeState): void {
   server.get('/readyz', { schema: { summary: '200 if the S3 port is serving; otherwise 503 and the reason' } }, (_request, reply) => {
@@ -31,8 +35,8 @@ export function addHealthRoutes(server: TypedServer, state: NodeState): void {
 
   for (const { route, success, field } of REDUNDANCY_ROUTES) {
     const summary = '200 if the node is ready and its drives are fully redundant; otherwise 503 and the reason';
-    server.get(route, { schema: { summary, deprecated: field === 'heal' } }, async (_request, reply) => {
-      const problem = await findProblem(state, field);
+    server.get(route, { schema: { summary, querystring: RedundancyQuery, deprecated: field === 'heal' } }, async ({ query }, reply) => {
+      const problem = await findProblem(state, { field, ...query });
       return await reply
         .code(problem === undefined ? 200 : 503)
         .type('text/plain')
@@ -61,19 +65,26 @@ export function addHealthRoutes(server: TypedServer, state: NodeState): void {
   });
 }
 
+type Question = Type.Static<typeof RedundancyQuery> & { readonly field: 'redundancy' | 'heal' };
+
 /**
  * Why the node is not fully redundant; undefined if it is. A returning drive counts as healing until it has been compared with its set, so
- * no missed write is overlooked.
+ * no missed write is overlooked. A slow drive misses writes too: its drain guard then uses up the budget, which only its own drain
+ * does not need.
  */
-async function findProblem(state: NodeState, field: 'redundancy' | 'heal'): Promise<string | undefined> {
+async function findProblem(state: NodeState, { field, slow }: Question): Promise<string | undefined> {
   const { ready, reason } = state.readiness();
   if (!ready) return reason;
-  const own = viewSets(state.config(), await state.status()).flatMap((set) =>
+  const status = await state.status();
+  const slowMembers = slow === 'ignore' ? [] : (status.slowMembers ?? []);
+  const own = viewSets(state.config(), status).flatMap((set) =>
     set.slots.filter((slot) => slot.nodeId === state.config().node.id).map((slot) => ({ ...slot, set: set.id })),
   );
   const problems = own.flatMap((slot) => {
     if (slot.state !== 'Serving') return [slot.reason];
-    return slot.redundancy === 'Redundant' ? [] : [`drive ${slot.drive} (set ${slot.set}) is ${slot[field]}`];
+    const name = `drive ${slot.drive} (set ${slot.set})`;
+    if (slot.redundancy !== 'Redundant') return [`${name} is ${slot[field]}`];
+    return slownessOf({ node: slot.nodeId, drive: slot.drive }, slowMembers) === undefined ? [] : [`${name} is slow`];
   });
   return problems.length === 0 ? undefined : problems.join('; ');
 }

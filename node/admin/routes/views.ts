@@ -32,6 +32,7 @@ import {
   SurveyView,
 } from '../schemas.ts';
 import { viewOwnSets, viewSets } from '../sets.ts';
+import { slowMembersField } from '../slow-members.ts';
 import type { TypedServer } from './health.ts';
 
 const SetsQuery = Type.Object({ scope: Type.Enum(['all', 'own'], { default: 'all' }) });
@@ -80,7 +81,7 @@ export function addViewRoutes(server: TypedServer, state: NodeState): void {
       const peers = status.peers.map(({ node: nodeId, connected, encrypted }) => ({ nodeId, connected, encrypted }));
       const config = state.config();
       const sets = scope === 'own' ? viewOwnSets(config, status) : { sets: viewSets(config, status, peerDrives) };
-      return { ...sets, hintsHeld: hintsHeld(status), peers };
+      return { ...sets, hintsHeld: hintsHeld(status), peers, ...slowMembersField(status) };
     },
   );
 

@@ -45,9 +45,11 @@ export function newestRecord(answers: readonly HostAnswer[]): HostRecord | undef
   return records.toSorted((left, right) => (right.layout?.epoch ?? 1) - (left.layout?.epoch ?? 1))[0];
 }
 
-/** The IDs of the hosts that are ready and fully redundant. Uses the route that older hosts have too. */
+/** The IDs of the hosts that are ready and have nothing to heal, slow or not. Uses the route that older hosts have too. */
 export async function redundantHosts(config: NodeConfig): Promise<ReadonlySet<number>> {
-  const replies = await Promise.all(config.nodes.map(async (host) => ({ id: host.id, ...(await askRoute(config, host, '/wholez')) })));
+  const replies = await Promise.all(
+    config.nodes.map(async (host) => ({ id: host.id, ...(await askRoute(config, host, '/wholez?slow=ignore')) })),
+  );
   return new Set(replies.filter(({ status }) => status === 200).map(({ id }) => id));
 }
 

@@ -1,4 +1,4 @@
-/** Logs how the data plane runs, and then the changes of its drives, CPUs, RDMA devices and networks. */
+/** Logs how the data plane runs, and then the changes of its drives, CPUs, RDMA devices and networks, and of slow members. */
 import { availableParallelism } from 'node:os';
 import { shortageOf } from '../../admin/memory-advice.ts';
 import { describeShortage } from '../../config/memory-need.ts';
@@ -10,6 +10,7 @@ import type { StorageNetwork } from '../storage-network/storage-network.ts';
 import { cpuWatch } from './cpu-watch.ts';
 import { driveWatch } from './drive-watch.ts';
 import { rdmaWatch } from './rdma-watch.ts';
+import { slowWatch } from './slow-watch.ts';
 
 const LOOK_EVERY_MS = 2_000;
 
@@ -32,11 +33,13 @@ export async function watchStatus(engine: Engine, config: NodeConfig, { log, net
   watchDrives(drives);
   const watchCpus = cpuWatch(log, { cores, isAuto: config.io.cores === 'auto' });
   const watchRdma = rdmaWatch(log);
+  const watchSlow = slowWatch(log);
   const look = async (): Promise<void> => {
     watchCpus();
     const now = await engine.status();
     watchDrives(now.drives);
     watchRdma(now.rdma);
+    watchSlow(now.slowMembers ?? []);
     onStatus(now);
     await network.update(engine, now.peers);
   };

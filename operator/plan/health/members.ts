@@ -9,6 +9,7 @@ import type { ObservedAnswer, ObservedNode, ObservedPod, Snapshot } from '../sna
 import { progressOf } from './healing.ts';
 import { removalMarkOf, whyLeaving } from './machine.ts';
 import { describeRdma } from './rdma.ts';
+import { findSlowness, type Slowness } from './slowness.ts';
 
 export type ObservedMember = {
   readonly member: MemberStatus;
@@ -23,6 +24,8 @@ export type ObservedMember = {
   readonly serving: number | undefined;
   /** Which of its drives are not fully redundant, and what healing waits for. */
   readonly healing: readonly string[];
+  /** Only if the nodes report it, or one of its drives, as slow. */
+  readonly slowness?: Slowness | undefined;
   /** What this pass decided about its replacement. The status keeps it only while every pass decides it again. */
   readonly pending?: Pick<MemberStatus, 'downSince' | 'claimedNode'>;
 };
@@ -30,6 +33,7 @@ export type ObservedMember = {
 type MemberState = { readonly state: NonNullable<MemberStatus['state']>; readonly reason: Reason; readonly message: string };
 
 export function gatherMembers(members: readonly MemberStatus[], snapshot: Snapshot): ObservedMember[] {
+  const slow = findSlowness(snapshot);
   return members.map((member) => {
     // While a pod ends, its successor may be on the node already. The successor counts.
     const pods = snapshot.pods.filter((pod) => pod.nodeName === member.nodeName && pod.pool === member.pool);
@@ -47,6 +51,7 @@ export function gatherMembers(members: readonly MemberStatus[], snapshot: Snapsh
       drives: drives.length,
       serving,
       healing: healingOf(answer),
+      slowness: slow.get(member.id),
     };
   });
 }
@@ -88,7 +93,7 @@ export function placementOf(member: MemberStatus): MemberStatus {
 
 /** The member as the status shows it. */
 export function describeMember(observed: ObservedMember): MemberStatus {
-  const { state, reason, message } = memberState(observed);
+  const { state, reason, message } = withSlowness(memberState(observed), observed);
   const { pod, answer } = observed;
   const progress = progressOf(answer?.heal);
   // Kept while the node restarts, so that the certificate is not issued again for that. A node responds before it has found its address.
@@ -153,6 +158,15 @@ function memberState({ member, pod, node, answer, refusal, drives, serving, heal
   if (leaving !== undefined) return { state: 'Maintenance', reason: 'NodeCordoned', message: `node ${member.nodeName} ${leaving}` };
   if (healing.length > 0) return { state: 'CatchingUp', reason: 'DrivesHealing', message: healing.join('; ') };
   return withNetworkProblem(servingState(answer.info), answer.info);
+}
+
+/** Slowness goes before the reasons of a member that serves with all drives. A graver reason keeps its place, with both messages. */
+function withSlowness(other: MemberState, { slowness, pod }: ObservedMember): MemberState {
+  if (slowness === undefined) return other;
+  // Its peers are connected to it, and its admin port is as slow as the rest of it.
+  if (other.reason === 'NoAnswer' && pod?.ready === true && slowness.reason !== 'SlowDrive') return { state: 'Serving', ...slowness };
+  if (other.state !== 'Serving' && other.reason !== 'DrivesHealing') return { ...other, message: `${other.message}; ${slowness.message}` };
+  return { ...other, ...slowness, ...(other.message !== '' && { message: `${slowness.message}; ${other.message}` }) };
 }
 
 function servingState(info: InfoView): MemberState {

@@ -18,6 +18,7 @@ import {
   slotFacts,
   withMissedWrites,
 } from '../../../node/layout/slot-reports.ts';
+import { mergeSlowMembers, withSlowSlots } from '../../../node/layout/slow-members.ts';
 import { writtenOffSets } from '../../../node/layout/write-off.ts';
 import type { LayoutStatus } from '../../api/status.ts';
 import { decodeLayout, decodeSets } from '../../desired/layout.ts';
@@ -60,7 +61,8 @@ export function mergeSetViews(
   );
   const writtenOff = writtenOffSets(layout.writeOffs);
   const placed = decodeSets(layout).filter(({ id }) => !writtenOff.includes(id));
-  const merged = placed.map((set) => mergeViews(set, viewsBySet.get(set.id) ?? [], Math.min(2, seen.nodes)));
+  const slow = mergeSlowMembers(reported);
+  const merged = placed.map((set) => withSlowSlots(mergeViews(set, viewsBySet.get(set.id) ?? [], Math.min(2, seen.nodes)), slow));
   const hints = recent.reduce((sum, view) => sum + (view.hintsHeld ?? 0), 0);
   return withMissedWrites(merged, hints).map(healthOf);
 }

@@ -30,9 +30,10 @@ export function isExplainedByStarts({ nowMs, restarting, members, unavailable, s
     const isUp = serving !== undefined && pod !== undefined && pod.deletedAtMs === undefined;
     return isUp && nowMs - (pod.readySinceMs ?? nowMs) < RECONNECT_MS ? [member.id] : [];
   });
-  const isExplained = ({ node, condition, full }: SlotFacts): boolean => {
+  const isExplained = ({ node, condition, full, slow }: SlotFacts): boolean => {
     if (full === true) return false;
     if (restarting.includes(node) || (condition === 'Unreachable' && returning.includes(node))) return true;
+    if (slow === true) return false;
     return condition === 'Redundant' || condition === 'Healing' || condition === 'Unreported';
   };
   return (

@@ -1,5 +1,4 @@
 /** Follows a member after its replacement: the backfill of its new drives, and the nodes that it had before. */
-import { isRedundant } from '../../../node/layout/health.ts';
 import { setsOf } from '../../../node/layout/safety.ts';
 import type { MemberStatus } from '../../api/status.ts';
 import type { PlannedEvent } from '../actions.ts';
@@ -27,7 +26,12 @@ export function followReplacement(observed: ObservedMember, input: ProgressInput
   const { member, events } = followPreviousNodes(observed.member, input.nodes);
   if (member.backfillPending !== true) return { observed: { ...observed, member }, finding: undefined, events };
   const sets = setsOf(input.sets, member.id);
-  if (!sets.every(({ state, slots }) => state !== 'Unknown' && slots.every((slot) => slot.node !== member.id || isRedundant(slot))))
+  // By what its drives report, so that a backfill ends on a slow node too.
+  if (
+    !sets.every(
+      ({ state, slots }) => state !== 'Unknown' && slots.every((slot) => slot.node !== member.id || slot.condition === 'Redundant'),
+    )
+  )
     return { observed: { ...observed, member }, finding: describeBackfill(observed, input), events };
   const lossy = sets.find(({ unrecoverable }) => unrecoverable > 0);
   const outcome =

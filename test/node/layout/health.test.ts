@@ -147,3 +147,22 @@ test('a set with unrecoverable objects is Degraded, but does not hold back resta
   assert.equal(reason, 'at least 10 unrecoverable objects, listed by GET /v1/heal on node 2');
   assert.equal(whyNotStopped([set], { node: 0, name: 'it', keep: 'Writable' }), undefined);
 });
+
+test('slow slots may lack any write, and still no restart or replacement leaves one unreadable', () => {
+  let allowed = 0;
+  const property = fc.property(anyCase, fc.uniqueArray(fc.nat(11), { minLength: 1, maxLength: 3 }), ({ set, node }, slow) => {
+    const isSlow = (slot: SlotFacts): boolean => slow.includes(slot.node) && slot.condition === 'Redundant';
+    const reported = { ...set, missedWrites: 1, slots: set.slots.map((slot) => ({ ...slot, slow: isSlow(slot) })) };
+    const actual = { ...set, slots: set.slots.map((slot): SlotFacts => (isSlow(slot) ? { ...slot, condition: 'Healing' } : slot)) };
+    assert.ok(assessSet(reported).minShards <= worstShards(actual));
+    const refusals = [
+      whyNotStopped([reported], { node, name: 'it', keep: 'Readable' }),
+      whyNotReplaced([reported], replacement(node, set)),
+    ];
+    if (!refusals.includes(undefined)) return;
+    allowed += Number(slow.includes(node));
+    assert.ok(worstShards(actual, node) >= set.data);
+  });
+  fc.assert(property, RUNS);
+  assert.ok(allowed > 50, `${allowed} stops of slow nodes`);
+});

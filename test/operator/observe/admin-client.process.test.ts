@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import tls from 'node:tls';
 import { createAdminServer } from '../../../node/admin/server.ts';
 import type { S3Tls } from '../../../node/config/s3-tls.ts';
-import { fetchInfo } from '../../../operator/observe/admin-client.ts';
+import { fetchAnswer, fetchInfo } from '../../../operator/observe/admin-client.ts';
 import type { AdminTls } from '../../../operator/observe/pinned-connection.ts';
 import { CertificateAuthority } from '../../certificates.ts';
 import { nodeState, TOKEN } from '../../node/admin/node-fixture.ts';
@@ -61,4 +61,16 @@ test('a node that falls silent, before its certificate or after, is waited for n
     for (const socket of sockets) socket.destroy();
     server.close();
   }
+});
+
+test('a node that responds byte by byte does not hold up a pass', async () => {
+  const server = net.createServer((socket) => {
+    socket.write('HTTP/1.1 200 OK\r\ncontent-length: 1000000\r\n\r\n');
+    const trickle = setInterval(() => socket.write(' '), 20);
+    socket.on('error', () => undefined).on('close', () => clearInterval(trickle));
+    socket.resume();
+  });
+  const { error } = await fetchAnswer(MEMBER, { adminPort: await listen(server), token: TOKEN, timeoutMs: 1_000, nowMs: () => 0 });
+  server.close();
+  assert.match(error ?? '', /responds too slowly|did not respond/);
 });
