@@ -127,8 +127,8 @@ test('every metric and label that alerts and dashboard name is exported', async 
   const missing = async (): Promise<string[]> => {
     const texts = await Promise.all(nodes.map(async ({ endpoints }) => (await fetch(`${endpoints.admin}/metrics`)).text()));
     const exported = readMetrics([...texts, ofOperator].join('\n'));
-    // Nodes export these only once a pool has been added (pools.test.ts).
-    const always = [...rules, ...queries].filter(({ expr }) => !expr.includes('openlake_rebalance_'));
+    // Nodes export these only once a pool has been added (pools.test.ts), or while a member is slow (test/node/admin/slow-members.test.ts).
+    const always = [...rules, ...queries].filter(({ expr }) => !/openlake_(rebalance_|member_slow)/.test(expr));
     return always.flatMap(({ expr }) => findMissing(expr, exported));
   };
   // A drive of a Healthy set reports `healing` until its first comparison with the other drives has ended.

@@ -146,6 +146,27 @@ groups:
         annotations:
           summary: "Drive {{ $labels.drive }} of {{ $labels.node_name }}: p99 {{ $labels.operation }} latency is above 500 ms"
           runbook_url: RUNBOOK_URL#requests-are-slow
+      - alert: OpenLakeDriveSlow
+        # Requests avoid such a drive, so its latency may stay below the limit above. Every node reports it. Only its own has the right
+        # node_name, and has no connection to that member.
+        expr: |
+          max by (namespace, openlake_cluster, node_name, drive)
+            (openlake_member_slow{cause="drive"} unless on (instance, peer) openlake_peer_connected) == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Drive {{ $labels.drive }} of {{ $labels.node_name }} is much slower than the others of its erasure set"
+          runbook_url: RUNBOOK_URL#a-member-is-slow
+      - alert: OpenLakeNodeSlow
+        # By the reports of all nodes, because scrapes of the slow one may fail. Without the cause, which may change while it stays slow.
+        expr: max by (namespace, openlake_cluster, peer) (openlake_member_slow{cause!="drive"}) == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Cluster {{ $labels.namespace }}/{{ $labels.openlake_cluster }}: member {{ $labels.peer }} or its network link is slow"
+          runbook_url: RUNBOOK_URL#a-member-is-slow
       - alert: OpenLakeDriveNearlyFull
         expr: openlake_drive_bytes{kind="used"} / ignoring (kind) openlake_drive_bytes{kind="capacity"} > 0.85
         for: 30m

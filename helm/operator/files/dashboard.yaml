@@ -10,6 +10,11 @@ panels:
     queries:
       - expr: sum by (state) (openlake_operator_sets{exported_namespace="$namespace", name="$cluster"})
         legend: "{{state}}"
+  - title: Slow members
+    unit: short
+    queries:
+      - expr: max by (peer, cause, drive) (openlake_member_slow{namespace="$namespace", openlake_cluster="$cluster"})
+        legend: "member {{peer}}: {{cause}} {{drive}}"
       - expr: sum(openlake_operator_sets_at_risk{exported_namespace="$namespace", name="$cluster"})
         legend: at risk
   - title: Nodes

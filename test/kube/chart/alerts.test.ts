@@ -55,6 +55,12 @@ function healthyNode(index: number): Samples {
   };
 }
 
+/** These nodes have reported member 2 for the last minutes. */
+function slowMember(reporters: readonly number[], labels: string, minutes = 14): Samples {
+  const values = `_x${MINUTES - minutes} 1x${minutes}`;
+  return Object.fromEntries(reporters.map((index) => [`openlake_member_slow{${node(index)},peer="2",${labels}}`, values]));
+}
+
 const setsIn = (state: string): string => `openlake_operator_sets{${cluster},state="${state}"}`;
 const leader = 'openlake_operator_leader{namespace="openlake",instance="10.1.0.1:8081"}';
 const passes = (result: string): string => `openlake_operator_reconciles_total{namespace="openlake",result="${result}"}`;
@@ -282,6 +288,15 @@ const cases: readonly { readonly name: string; readonly samples: Samples; readon
     fires: ['OpenLakeDriveSlow'],
   },
   {
+    name: 'a drive that has been avoided for 14 minutes',
+    samples: slowMember([1, 2, 3], 'cause="drive",drive="0"'),
+    fires: ['OpenLakeDriveSlow'],
+  },
+  { name: 'a drive that only other nodes report as slow', samples: slowMember([1, 3], 'cause="drive",drive="0"'), fires: [] },
+  { name: 'a starved node that is not scraped', samples: slowMember([1, 3], 'cause="node"'), fires: ['OpenLakeNodeSlow'] },
+  { name: 'a slow network link', samples: slowMember([1, 2, 3], 'cause="link"'), fires: ['OpenLakeNodeSlow'] },
+  { name: 'a node that has been slow for a moment', samples: slowMember([1, 2, 3], 'cause="node"', 2), fires: [] },
+  {
     name: 'a drive that fills up',
     samples: { [`openlake_drive_bytes{${drive(2)},kind="used"}`]: steady(900) },
     fires: ['OpenLakeDriveNearlyFull'],
@@ -354,5 +369,5 @@ test('each alert fires in its case, and no other does', async () => {
   const result = await runProgram(promtoolPath, { args: ['test', 'rules', join(folder, 'tests.yaml')] });
   assert.equal(result.code, 0, `${result.stdout}${result.stderr}`);
   const alerts = groups.flatMap(({ rules }) => rules.map(({ alert }) => alert));
-  assert.deepEqual([...new Set(cases.flatMap(({ fires }) => fires))].toSorted(), alerts.toSorted(), 'alerts without a case');
+  assert.deepEqual([...new Set(cases.flatMap(({ fires }) => fires))].toSorted(), [...new Set(alerts)].toSorted(), 'alerts without a case');
 });
