@@ -3,6 +3,7 @@
 mod counters;
 mod direct;
 mod rebalance;
+mod slow_members;
 mod transfers;
 
 use crate::cache::{NodeCache, node_cache_object};
@@ -10,6 +11,7 @@ use crate::link_status::{NodeLink, node_link_object};
 use crate::status::counters::{Counter, counter_object, drive_counters, heal_counters, lifecycle_counters};
 use crate::status::direct::{DirectStatus, direct_object};
 use crate::status::rebalance::{SetRebalance, rebalance_object};
+use crate::status::slow_members::{SlowMember, slow_member_object};
 use crate::status::transfers::{TransferBytes, transfer_object};
 use napi_derive::napi;
 use openlake_http::LATENCY_BOUNDS_US;
@@ -41,6 +43,7 @@ pub struct EngineStatus {
     pub caches: Option<Vec<NodeCache>>,
     pub linked_buckets: Option<Vec<NodeLink>>,
     pub peers: Vec<PeerStatus>,
+    pub slow_members: Option<Vec<SlowMember>>,
     pub transfers: Vec<TransferBytes>,
     pub port: PortStatus,
     /// Of the sets that this node leads.
@@ -288,6 +291,7 @@ pub fn status_object(status: NodeStatus) -> EngineStatus {
         caches: (!status.caches.is_empty()).then(|| status.caches.into_iter().map(node_cache_object).collect()),
         linked_buckets: (!status.linked_buckets.is_empty()).then(|| status.linked_buckets.into_iter().map(node_link_object).collect()),
         peers: status.peers.into_iter().map(peer_object).collect(),
+        slow_members: (!status.slow_members.is_empty()).then(|| status.slow_members.into_iter().map(slow_member_object).collect()),
         transfers: status.transfers.into_iter().map(transfer_object).collect(),
         port: port_object(&status.port),
         rebalance: status.rebalance.into_iter().map(rebalance_object).collect(),

@@ -106,6 +106,7 @@ pub use repair::gaps::HealProgress;
 pub use repair::queue::MISSED_LIMIT;
 pub use repair::scrub_progress::ScrubProgress;
 pub use repair::sync_point::SyncPoint;
+pub use shards::probe::REQUEST_WORK_BYTES;
 pub use versions::ReplacedManifest;
 
 #[cfg(test)]

@@ -29,6 +29,7 @@ use crate::ownership::Ownership;
 use crate::queries::Queries;
 use crate::repair::queue::RepairQueue;
 use crate::shards::intake::Intakes;
+use crate::shards::probe::Probes;
 use crate::shards::read::ShardReader;
 use crate::volume::{DeviceParts, Volume};
 use openlake_io::Runtime;
@@ -50,6 +51,7 @@ pub(crate) struct Parts {
     pub repairs: Rc<RepairQueue>,
     pub reader: Rc<ShardReader>,
     pub intakes: Rc<Intakes>,
+    pub probes: Probes,
     pub marks: Rc<Marks>,
     pub acceptor: Rc<Acceptor>,
     pub queries: Queries,
@@ -111,6 +113,7 @@ impl Parts {
             runtime: runtime.clone(),
             storage,
             rebuilding: Rebuilding::default(),
+            probes: Probes::new(device, &capacity),
             queries: Queries::new(device, &index, &reader, &acceptor),
             cleaner: Rc::new(Cleaner::new(device, records, &reader, &marks, &intakes)),
             discarder: Discarder::new(device, records, &acceptor, &checkpoints, &ownership),

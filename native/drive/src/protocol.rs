@@ -1,5 +1,6 @@
 //! The drive's protocol types: keys, ballots, versions, requests and answers. Depends on nothing else of the drive.
 
+mod answer;
 pub mod ballot;
 pub mod cache;
 pub(crate) mod chunk;
@@ -22,6 +23,7 @@ pub mod state_codec;
 pub mod usage;
 mod watermark;
 
+pub use answer::{Answer, Covers, ShardBytes};
 pub use ballot::{Ballot, WriteId};
 pub use cache::{CacheRoute, CacheUsage, MAX_LOOKUPS};
 pub use chunk::{Block, Chunk};
@@ -32,9 +34,7 @@ pub use handoff::{HandoffState, HandoffStatus, Residence, Route};
 pub use intake::{ExpectedShard, ShardDigests};
 pub use key::{Key, LOCAL_BUCKET, RESERVED_BUCKET, Space};
 pub use key_state::{Head, KeyState, ScanRow};
-pub use message::{
-    Answer, Covers, MAX_INLINE_SHARDS, MAX_READ_NAMES, Request, SMALL_PAYLOAD_BYTES, ShardBytes, ShardName, StagePart, Want,
-};
+pub use message::{MAX_INLINE_SHARDS, MAX_READ_NAMES, Request, SMALL_PAYLOAD_BYTES, ShardName, StagePart, Want};
 pub use record::{ADDITION_MARK, Coding, Kind, Record, Shard, may_be_delete_marker};
 pub(crate) use scan_rows::RowPacker;
 pub use scan_rows::{RowView, ScanRows};

@@ -1,5 +1,6 @@
 //! Reading and staging the shards of versions.
 
 pub mod intake;
+pub mod probe;
 pub mod read;
 pub mod stage;

@@ -66,6 +66,8 @@ pub use sim::options::{SimDiscards, SimOptions};
 #[cfg(feature = "simulation")]
 pub use sim::port::{PortCounts, PortState, SimPort};
 #[cfg(feature = "simulation")]
+pub use sim::slowness::SimSlowness;
+#[cfg(feature = "simulation")]
 pub use sim::world::SimWorld;
 pub use system::beneath::{Entry, EntryKind, EntryStatus, is_symlink_error, uptime};
 pub use system::extended_attributes::AttributeSet;

@@ -24,6 +24,7 @@ pub(crate) mod platform;
 pub(crate) mod port;
 pub(crate) mod random;
 pub(crate) mod shared;
+pub(crate) mod slowness;
 pub(crate) mod state;
 pub(crate) mod storage;
 pub(crate) mod stream;

@@ -9,12 +9,13 @@ use openlake_drive::{CacheUsage, DriveState, DriveStatus, Neighbor, shared_stora
 use openlake_fabric::{Device, PinnedMemory};
 use openlake_http::{DirectCounters, Latency, PathCounters, RdmaCounters, ServerCounters};
 use openlake_io::{BufferMemory, WorkCounts};
-use openlake_object::{DegradedReads, HealStatus, LifecycleStatus, RebalanceStatus, SlotCalls, Store};
+use openlake_object::{DegradedReads, HealStatus, LifecycleStatus, RebalanceStatus, SlotCalls, SlowMember, Store};
 use openlake_peer::{Mesh, PeerStatus, PortStatus, SlotId, TransferBytes};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
 /// State and counters of a node.
 pub struct NodeStatus {
@@ -48,6 +49,8 @@ pub struct NodeStatus {
     pub caches: BTreeMap<String, CacheUsage>,
     pub linked_buckets: Vec<openlake_object::NodeLink>,
     pub peers: Vec<PeerStatus>,
+    /// Each with the time for which the node has known it.
+    pub slow_members: Vec<(SlowMember, Duration)>,
     /// Bulk data by the path that it took.
     pub transfers: Vec<TransferBytes>,
     pub port: PortStatus,
@@ -97,6 +100,7 @@ struct Part {
     buffers: BufferMemory,
     degraded_reads: DegradedReads,
     slot_calls: SlotCalls,
+    slow_members: Vec<(SlowMember, Duration)>,
     work: WorkCounts,
 }
 
@@ -164,6 +168,7 @@ fn part_of_core() -> Part {
         buffers: openlake_io::buffer_memory(),
         degraded_reads: store.map(Store::degraded_reads).unwrap_or_default(),
         slot_calls: store.map(Store::slot_calls).unwrap_or_default(),
+        slow_members: store.map(Store::slow_members).unwrap_or_default(),
         work: openlake_io::work_counts(),
     }
 }
@@ -201,6 +206,7 @@ fn merge(node: &Node, parts: Vec<Part>) -> NodeStatus {
         buffers: BufferMemory::default(),
         degraded_reads: parts.iter().map(|part| part.degraded_reads).collect(),
         slot_calls: parts.iter().map(|part| part.slot_calls).collect(),
+        slow_members: parts.first().map(|part| part.slow_members.clone()).unwrap_or_default(),
         work: parts.iter().map(|part| part.work).collect(),
     };
     let (mut peers, mut drives, mut healing, mut hints_held) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new(), 0);

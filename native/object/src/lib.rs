@@ -21,7 +21,7 @@
 //!
 //! `admission` chooses where a client's request goes. `cache`, `list`, `bucket` and `cluster` build on reads and writes; `heal` repairs the
 //! drives of this node, `rebalance` moves objects between sets, `lifecycle` applies lifecycle rules, and `maintenance` runs these three.
-//! `link`, above the store, keeps linked buckets and their remotes alike.
+//! `slowness` finds slow members. `link`, above the store, keeps linked buckets and their remotes alike.
 
 #![forbid(unsafe_code)]
 
@@ -47,6 +47,7 @@ mod rebalance;
 mod requester;
 mod set;
 mod sizing;
+mod slowness;
 mod store;
 mod versions;
 mod write;
@@ -113,6 +114,7 @@ pub use set::degraded_reads::DegradedReads;
 pub use set::placement::place;
 pub use set::slot_calls::SlotCalls;
 pub use set::slots::{Slots, TouchedListener};
+pub use set::slow_members::{SlowCause, SlowEvidence, SlowMember};
 pub use sizing::{MemoryShares, choose_cores};
 pub use store::change_metadata::MetadataChange;
 pub use store::encryption::opens as opens_object;

@@ -17,6 +17,7 @@ mod object_parts;
 pub(crate) mod read_request;
 mod reads;
 pub(crate) mod remains;
+mod slow_members;
 pub(crate) mod small_objects;
 mod usage;
 mod versions;
@@ -132,8 +133,10 @@ impl Store {
                 ballots: state.ballots.clone(),
                 keys: state.keys.clone(),
                 cluster_version: state.cluster_version.clone(),
+                slow_members: state.slowness.members.clone(),
             },
         );
+        state.slowness.add_core(&coordinator);
         let latency = state.client_latency.clone();
         latency.add_core(coordinator.client_latency.clone());
         coordinator.slots.report_latency(Box::new(move || latency.counts()));

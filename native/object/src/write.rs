@@ -9,6 +9,7 @@ pub(crate) mod stage;
 mod stage_copy;
 pub(crate) mod stage_direct;
 pub(crate) mod stage_share;
+mod standby;
 pub(crate) mod stripe_assembler;
 pub(crate) mod traces;
 pub(crate) mod transfer;

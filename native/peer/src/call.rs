@@ -41,9 +41,11 @@ pub enum NodeRequest {
     },
     /// Work for a linked bucket, which the object layer defines. The response comes when it is done.
     Job(Bytes),
+    /// A message about slow members, which the object layer defines. It is answered like a job.
+    Health(Bytes),
 }
 
-/// Carries out a [`NodeRequest::Job`].
+/// Carries out a [`NodeRequest::Job`] or a [`NodeRequest::Health`].
 pub type JobHandler = Box<dyn Fn(Bytes) -> LocalBoxFuture<'static, Bytes>>;
 
 /// A node's answer.

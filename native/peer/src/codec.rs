@@ -42,7 +42,7 @@ pub use cursor::{Cursor, DecodeError};
 pub use envelope::{AnswerEnvelope, NodeEnvelope, RequestEnvelope};
 pub use handoff::HANDOFFS_SINCE;
 pub use intake::DIRECT_SINCE;
-pub use node::JOBS_SINCE;
+pub use node::{JOBS_SINCE, PROBES_SINCE};
 pub use slice::SLICES_SINCE;
 pub use writer::Writer;
 
@@ -106,6 +106,13 @@ impl<T: Wire> Wire for Vec<T> {
         }
         Ok(values)
     }
+}
+
+/// A message without bulk.
+pub fn encode_all(value: &impl Wire) -> bytes::Bytes {
+    let mut head = Vec::new();
+    value.encode(&mut Writer::new(&mut head, &mut Vec::new()));
+    head.into()
 }
 
 /// Reads a whole message; every byte of head and bulk must belong to it.

@@ -75,6 +75,7 @@ pub struct CoreState {
     pub touched: RefCell<Vec<TouchedListener>>,
     pub latency: RefCell<Option<LatencySource>>,
     pub jobs: RefCell<Option<crate::JobHandler>>,
+    pub health: RefCell<Option<crate::JobHandler>>,
     pub events: RefCell<Vec<EventListener>>,
     /// Some peer's session began.
     pub arrived: Notify,
@@ -243,7 +244,7 @@ impl CoreState {
                 }
             }
             // Only sessions take jobs. A node carries out its own without a call.
-            NodeRequest::Job(_) => NodeAnswer::Job(bytes::Bytes::new()),
+            NodeRequest::Job(_) | NodeRequest::Health(_) => NodeAnswer::Job(bytes::Bytes::new()),
             NodeRequest::Ping => NodeAnswer::Pong {
                 wall_ms: self.runtime.wall_ms(),
                 loaded: self.fences.node.is_loaded(),

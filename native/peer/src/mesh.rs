@@ -119,6 +119,7 @@ impl Mesh {
             touched: RefCell::default(),
             latency: RefCell::default(),
             jobs: RefCell::default(),
+            health: RefCell::default(),
             events: RefCell::default(),
             arrived: Notify::default(),
         });
@@ -179,6 +180,11 @@ impl Mesh {
     /// Sets what carries out the jobs of other nodes.
     pub fn on_job(&self, handler: crate::JobHandler) {
         *self.shared.jobs.borrow_mut() = Some(handler);
+    }
+
+    /// Sets what handles the messages of other nodes about slow members.
+    pub fn on_health(&self, handler: crate::JobHandler) {
+        *self.shared.health.borrow_mut() = Some(handler);
     }
 
     /// Called on everything about links that is worth a line in the log.

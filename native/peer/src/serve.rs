@@ -272,8 +272,13 @@ impl Session {
                 }
                 // A ping with the id of a region says that its request will not come.
                 self.exposed.arrive(id);
-                if let (crate::NodeRequest::Job(job), Some(handler)) = (&request, &*shared.jobs.borrow()) {
-                    let (outcome, session) = (handler(job.clone()), self.clone());
+                let outcome = match &request {
+                    crate::NodeRequest::Job(job) => shared.jobs.borrow().as_ref().map(|handler| handler(job.clone())),
+                    crate::NodeRequest::Health(message) => shared.health.borrow().as_ref().map(|handler| handler(message.clone())),
+                    _ => None,
+                };
+                if let Some(outcome) = outcome {
+                    let session = self.clone();
                     shared.runtime.spawn(async move {
                         let answer = crate::NodeAnswer::Job(outcome.await);
                         // If the session has ended, the caller knows that the outcome is lost.

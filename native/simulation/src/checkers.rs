@@ -166,6 +166,10 @@ const HEALING: Duration = Duration::from_secs(120);
 /// Lets time pass until all drives are filled and every key is fully redundant, which must happen.
 pub fn wait_until_healed(cluster: &mut Cluster, values: &Rc<Values>) {
     cluster.history().event(cluster.now(), "healing is waited for");
+    if !cluster.wait_until_none_is_slow() {
+        let text = format!("members are still taken for slow: {:?}", cluster.slow_members());
+        cluster.history().problem(cluster.now(), text);
+    }
     let until = cluster.now().0 + HEALING.as_nanos() as u64;
     loop {
         cluster.run_for(Duration::from_millis(500));

@@ -5,6 +5,7 @@ mod lost_index;
 mod options;
 mod pools;
 mod replacement;
+mod slow_members;
 
 use crate::history::History;
 use crate::interceptor::Interceptor;

@@ -6,6 +6,7 @@
 
 use crate::cluster::Cluster;
 use crate::random::Random;
+use openlake_object::SlowCause;
 use std::time::Duration;
 
 /// What can break.
@@ -36,6 +37,8 @@ pub enum Fault {
     /// A node is given to a machine with blank drives, within the same limit. The previous machine dies, is cut off for a while, or
     /// keeps running, and the other nodes get the new configuration at different times.
     Replace,
+    /// A node, its link or a drive is slow for long enough to be left out. One node at a time, and nearly all the time.
+    Slow,
 }
 
 const ALL: [Fault; 10] = [
@@ -55,6 +58,9 @@ const ALL: [Fault; 10] = [
 const CONFIGURATION_DELAY_MS: u64 = 4_000;
 /// The longest time for which a replaced machine is cut off: often until its successor's drives serve.
 const REPLACED_ISOLATION_MS: u64 = 12_000;
+
+/// How long a member is slow.
+const SLOW_MS: (u64, u64) = (2_000, 15_000);
 
 /// Which faults a run has, and how many.
 #[derive(Clone, Debug)]
@@ -114,6 +120,7 @@ enum Repair {
     Configure(usize),
     ConnectAll,
     RemoveReplaced,
+    Slow(usize),
 }
 
 /// Injects and repairs faults.
@@ -128,6 +135,7 @@ pub struct Faults {
     usual_reset_probability: f64,
     /// Nodes with blank drives, until they are filled.
     blank: Vec<usize>,
+    has_slow_member: bool,
 }
 
 impl Faults {
@@ -144,12 +152,16 @@ impl Faults {
             far_clock_after_ms: 0,
             usual_reset_probability,
             blank: Vec::new(),
+            has_slow_member: false,
         }
     }
 
     /// Lets simulated time pass until `until_ms`, with faults.
     pub fn run(&mut self, cluster: &mut Cluster, until_ms: u64) {
         loop {
+            if !self.has_slow_member && self.plan.kinds.contains(&Fault::Slow) {
+                self.slow_down(cluster);
+            }
             let due = self.repairs.iter().map(|(at, _)| *at).min().unwrap_or(u64::MAX);
             let fault = if self.plan.kinds.is_empty() { u64::MAX } else { self.next_ms };
             let next = due.min(fault);
@@ -192,6 +204,10 @@ impl Faults {
                     cluster.set_clock_offset_ms(node, 0);
                 }
                 Repair::Configure(node) => cluster.deliver_configuration(node),
+                Repair::Slow(node) => {
+                    self.has_slow_member = false;
+                    cluster.set_slow(node, None);
+                }
                 Repair::ConnectAll => cluster.connect_all(),
                 Repair::RemoveReplaced => cluster.remove_replaced_machine(),
                 Repair::Resets => cluster.set_reset_probability(self.usual_reset_probability),
@@ -281,6 +297,7 @@ impl Faults {
                 cluster.set_clock_offset_ms(node, if self.random.percent(50) { offset } else { -offset });
                 self.repairs.push((repaired_ms, Repair::FarClock(node)));
             }
+            Fault::Slow => {}
             Fault::Restart if self.unavailable[node] => {}
             Fault::Restart => cluster.restart(node),
             Fault::Resets => {
@@ -288,6 +305,14 @@ impl Faults {
                 self.repairs.push((repaired_ms, Repair::Resets));
             }
         }
+    }
+
+    fn slow_down(&mut self, cluster: &mut Cluster) {
+        let node = self.random.below(cluster.nodes() as u64) as usize;
+        cluster.set_slow(node, self.random.pick(&SlowCause::ALL).copied());
+        self.has_slow_member = true;
+        let repaired_ms = cluster.now_ms() + self.random.between(SLOW_MS.0, SLOW_MS.1);
+        self.repairs.push((repaired_ms, Repair::Slow(node)));
     }
 
     fn replace(&mut self, cluster: &mut Cluster, (node, other): (usize, usize), now_ms: u64) {

@@ -41,6 +41,7 @@ pub mod reference;
 pub mod remote;
 pub mod shape;
 pub mod simulation;
+mod slowness;
 mod space;
 pub mod theme;
 mod unfinished;

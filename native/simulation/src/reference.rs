@@ -10,6 +10,7 @@ mod figures;
 mod load;
 mod node;
 mod size;
+mod slow_member;
 mod traffic;
 
 use crate::certificates::shared_certificate;
@@ -25,6 +26,7 @@ use openlake_io::{Runtime, SimOptions, SimPort, SimWorld};
 use openlake_object::MemoryShares;
 pub use size::Reference;
 use size::{DATA, PARITY, PAUSE};
+use slow_member::run_with_slow_member;
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::sync::Arc;
@@ -72,6 +74,14 @@ impl Reference {
         world.run_for(Duration::from_millis(1));
         let open_after_pause = load.most_connections().open;
         world.run(&job, load.clone().scan(), LIMIT);
+        let endpoints = site
+            .cores
+            .iter()
+            .step_by(self.coordinators)
+            .map(|core| core.host.endpoints())
+            .collect();
+        let setups_after_pause = load.most_connections().setups - connections.setups;
+        let with_slow_member = self.slow.map(|cause| run_with_slow_member(&world, &site, &load, cause));
 
         Figures {
             reference: self,
@@ -79,19 +89,15 @@ impl Reference {
             problems: [site.problems.take(), memory.problems()].concat(),
             traffic,
             holder_share,
-            endpoints: site
-                .cores
-                .iter()
-                .step_by(self.coordinators)
-                .map(|core| core.host.endpoints())
-                .collect(),
+            endpoints,
             endpoint_limit_bytes: self.memory().rdma_endpoints,
             connections: connections.open,
             open_after_pause,
-            setups_after_pause: load.most_connections().setups - connections.setups,
+            setups_after_pause,
             messages_per_mib,
             idle_get,
             busy_get,
+            with_slow_member,
         }
     }
 

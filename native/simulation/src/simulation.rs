@@ -181,7 +181,10 @@ impl Run<'_> {
             .collect::<Vec<_>>()
             .into_iter()
             .for_each(|node| cluster.restart(node));
-        self.all_serve(cluster, "after all faults were repaired")
+        self.all_serve(cluster, "after all faults were repaired")?;
+        let is_any_slow = cluster.slow_members().iter().any(|listed| !listed.is_empty());
+        self.history.count_many("runs that end with a slow member", is_any_slow.into());
+        Some(())
     }
 
     /// Bits rot on as many nodes as may be lost: no wrong byte is served, and everything stays readable, also after restarts.

@@ -34,6 +34,7 @@ mod replaced_parts;
 mod restored_drives;
 mod seeds;
 mod slow_clients;
+mod slow_members;
 mod small_objects;
 mod stalled_nodes;
 mod unavailable_set;

@@ -1,5 +1,6 @@
 //! The goals of the reference cluster, on 16 nodes with four cores.
 
+use openlake_object::SlowCause;
 use openlake_simulation::reference::Reference;
 
 pub fn meets_all_goals(reference: Reference) {
@@ -11,6 +12,16 @@ pub fn meets_all_goals(reference: Reference) {
 #[test]
 fn a_small_cluster_keeps_its_bytes_on_the_fast_paths() {
     meets_all_goals(Reference::SMALL);
+}
+
+#[test]
+fn a_small_cluster_names_a_slow_member_and_does_without_it() {
+    for cause in SlowCause::ALL {
+        meets_all_goals(Reference {
+            slow: Some(cause),
+            ..Reference::SMALL
+        });
+    }
 }
 
 #[test]

@@ -123,6 +123,17 @@ fn drives_replaced_all_the_time() {
 }
 
 #[test]
+fn every_theme_with_slow_members() {
+    let mut known = 0;
+    for (seed, theme) in (1..).zip(Theme::ALL) {
+        let report = run(&Plan::of_theme(theme, seed, None).with_slow_members(), false);
+        assert!(report.problems.is_empty(), "{theme:?}, seed {seed}: {}", report.problems.join("\n"));
+        known += report.counts.get("runs that end with a slow member").unwrap_or(&0);
+    }
+    assert!(known >= 3, "{known} runs have found their slow member");
+}
+
+#[test]
 fn a_seed_replays_to_the_same_events() {
     for seed in 1..5 {
         let plan = Plan::from_seed(

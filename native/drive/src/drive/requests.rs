@@ -142,7 +142,7 @@ impl Drive {
             }
             if let Some(text) = parts.io.why_silent() {
                 match request {
-                    Request::Missed { .. } | Request::Unstage { .. } => {}
+                    Request::Missed { .. } | Request::Unstage { .. } | Request::Load => {}
                     // Whatever else waited for the device would only pile up.
                     other => return drive.answer_routed_in_memory(route, &other).unwrap_or(Answer::Failed(text)),
                 }
@@ -248,6 +248,8 @@ impl Drive {
                     parts.repairs.note_missed(keys, lost);
                     Answer::Ack
                 }
+                Request::Probe(part) => Box::pin(parts.probes.run(part)).await,
+                Request::Load => parts.probes.load(),
                 Request::Usage { from, limit } => queries.usage(from, limit),
                 Request::SlotOwnership { step } => Box::pin(parts.ownership.answer(step)).await,
                 Request::Handoff { state } => Box::pin(handoff.answer(state)).await,

@@ -28,7 +28,7 @@ impl FrozenRows {
         self.rows
     }
     /// Writes the markers of unresolved keys; they come behind all rows and bitmaps. Errors as of [`RunWriter::write_out`].
-    pub async fn push_markers(self, run: &mut RunWriter) -> Result<(), crate::protocol::message::Answer> {
+    pub async fn push_markers(self, run: &mut RunWriter) -> Result<(), crate::protocol::Answer> {
         for (key, unresolved) in self.markers {
             run.push(&unresolved_key(&key), if unresolved { &[1] } else { &[] });
             run.write_out().await?;

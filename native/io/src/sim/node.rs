@@ -8,6 +8,7 @@ use crate::sim::file_system::FileSystem;
 use crate::sim::handle::{End, OpenFile};
 use crate::sim::port::PortState;
 use crate::sim::random::SimRandom;
+use crate::sim::slowness::Slow;
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::IpAddr;
@@ -46,6 +47,7 @@ pub(crate) struct Node {
     pub(crate) disk_capacity_bytes: u64,
     /// Where it receives what others send.
     pub(crate) port: PortState,
+    pub(crate) slow: Slow,
 }
 
 pub(crate) enum Pending {
@@ -96,6 +98,7 @@ impl Node {
             device_faults: DeviceFaults::default(),
             disk_capacity_bytes,
             port: PortState::default(),
+            slow: Slow::default(),
         }
     }
 

@@ -170,7 +170,11 @@ impl State {
         };
         node.iteration = None;
         node.iteration_missed = node.paused;
-        !node.paused
+        let (is_paused, next_turn) = (node.paused, node.slow.next_turn(self.now));
+        if let Some(at) = next_turn {
+            self.schedule_iteration(number, at);
+        }
+        !is_paused && next_turn.is_none()
     }
 
     /// Whether bytes get from one node to another.

@@ -25,6 +25,12 @@ impl State {
         }
         let delay = self.disk_delay(&operation);
         let Some(node) = self.nodes.get_mut(&number) else { return };
+        let bytes = match &operation {
+            Operation::Read { length, .. } => *length,
+            Operation::Write { buffers, .. } => total_bytes(buffers),
+            _ => 0,
+        };
+        let delay = delay + node.slow.disk_delay(self.now, &file.path, bytes);
         let life = node.life;
         let writes_before = node.writes_completed;
         node.pending.insert(

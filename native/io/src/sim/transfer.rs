@@ -141,7 +141,11 @@ impl State {
 
     pub(crate) fn push_piece(&mut self, end: End, bytes: Bytes, last: bool) {
         let Some((from, to)) = self.route(end) else { return };
-        let arrival = self.now + self.latency(from, to);
+        let mut arrival = self.now + self.latency(from, to);
+        for node in [from, to].into_iter().filter(|_| from != to) {
+            let node = self.nodes.get_mut(&node);
+            arrival += node.map_or(0, |node| node.slow.link_delay(self.now, end, bytes.len()));
+        }
         let Some(connection) = self.connections.get_mut(&end.connection) else {
             return;
         };

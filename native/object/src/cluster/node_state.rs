@@ -8,6 +8,7 @@ use crate::read::span_workers::SpanWorkers;
 use crate::set::ballots::Ballots;
 use crate::set::client_latency::NodeLatency;
 use crate::set::cluster_version::RecordedVersion;
+use crate::slowness::service::Slowness;
 use openlake_encryption::KeyRing;
 use openlake_peer::{Clock, Fences};
 use std::sync::atomic::AtomicBool;
@@ -26,6 +27,7 @@ pub struct NodeState {
     pub(crate) cluster_version: Arc<RecordedVersion>,
     pub(crate) client_latency: Arc<NodeLatency>,
     pub(crate) span_workers: Arc<SpanWorkers>,
+    pub(crate) slowness: Arc<Slowness>,
     /// One of the cores is reloading the records of buckets.
     pub(crate) is_reloading: AtomicBool,
     join_status: Mutex<String>,
@@ -45,6 +47,7 @@ impl NodeState {
             cluster_version: Arc::default(),
             client_latency: Arc::default(),
             span_workers: Arc::default(),
+            slowness: Arc::default(),
             is_reloading: AtomicBool::new(false),
             join_status: Mutex::new("not started".to_owned()),
         })

@@ -3,6 +3,7 @@
 use crate::heal::change_logs::{Difference, Positions, own_pages, reachable_slots, read_ends};
 use crate::heal::error::HealError;
 use crate::heal::healer::Healer;
+use crate::set::left_out::awaits_recovery;
 use crate::set::slot_mask::{SlotMask, bit, count};
 use futures_util::lock::Mutex;
 use openlake_drive::{DriveState, LogPosition, SyncPoint};
@@ -112,7 +113,9 @@ impl CatchUp {
             if drive.is_closed() {
                 return;
             }
-            if matches!(drive.status().state, DriveState::Failed(_) | DriveState::Rebuilding(_)) {
+            if matches!(drive.status().state, DriveState::Failed(_) | DriveState::Rebuilding(_))
+                || awaits_recovery(&context.coordinator, context.slot)
+            {
                 continue;
             }
             let before = std::mem::replace(&mut reachable, reachable_slots(context).map(bit).sum::<SlotMask>());

@@ -13,6 +13,7 @@ use crate::heal::scrub::Scrub;
 use crate::heal::slot_ownership::announce_filled;
 use crate::heal::walk::KeyStates;
 use crate::heal::watermarks;
+use crate::set::left_out::awaits_recovery;
 use futures_channel::oneshot;
 use openlake_drive::DriveState;
 use openlake_io::Instant;
@@ -158,6 +159,9 @@ impl Schedule {
         if !self.filled_announced {
             announce_filled(context).await?;
             self.filled_announced = true;
+        }
+        if awaits_recovery(&context.coordinator, context.slot) {
+            return Ok(());
         }
         let (now, compared) = (context.coordinator.runtime.now(), Box::pin(self.synchronize()).await);
         let (healer, context) = (&self.healer, &self.healer.context);

@@ -1,6 +1,7 @@
 //! Delivers hints: notifies slots that are reachable again of the keys that they missed.
 
 use crate::set::coordinator::Coordinator;
+use crate::set::left_out::awaits_recovery;
 use openlake_drive::{Answer, Request, Route};
 use openlake_peer::SlotId;
 use std::rc::Rc;
@@ -12,10 +13,13 @@ const DELIVERY_TIMEOUT: Duration = Duration::from_secs(2);
 /// Notifies every reachable slot.
 pub(crate) async fn deliver_hints(coordinator: &Rc<Coordinator>) {
     coordinator.hints.retain(&coordinator.slots.layout());
-    let is_there = |slot: &SlotId| coordinator.slots.is_reachable(*slot) && !coordinator.slot_health.is_down(*slot);
-    for slot in coordinator.hints.slots().into_iter().filter(is_there) {
-        while deliver_some(coordinator, slot).await {}
+    for slot in coordinator.hints.slots() {
+        while is_there(coordinator, slot) && !awaits_recovery(coordinator, slot) && deliver_some(coordinator, slot).await {}
     }
+}
+
+fn is_there(coordinator: &Coordinator, slot: SlotId) -> bool {
+    coordinator.slots.is_reachable(slot) && !coordinator.slot_health.is_down(slot)
 }
 
 /// Sends one message. True: there are more hints, and the slot listens.

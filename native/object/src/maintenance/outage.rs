@@ -1,4 +1,4 @@
-//! Detects that a drive was cut off from its set, by the network or by a suspension of its process.
+//! Detects that a drive was cut off from its set, by the network, by a suspension of its process, or by its slowness.
 //!
 //! Only the coordinator of a write holds its hints, and loses them when it ends. So like a drive that restarts, one that returns from an
 //! outage is not known to be fully redundant until it has caught up with the others.
@@ -6,6 +6,7 @@
 use crate::heal::healing::Healing;
 use crate::heal::options::HealOptions;
 use crate::set::coordinator::Coordinator;
+use crate::set::left_out::awaits_recovery;
 use crate::set::quorum::Quorum;
 use crate::set::slots::slot_of;
 use openlake_io::Instant;
@@ -26,7 +27,7 @@ pub(crate) async fn watch_outages(healing: &Healing, options: &HealOptions) {
             if is_cut_off(coordinator, slot) {
                 cut_off_since.insert(slot, since);
             }
-            if now.since(since.min(due)) > options.compare_after_outage {
+            if now.since(since.min(due)) > options.compare_after_outage || awaits_recovery(coordinator, slot) {
                 drive.note_outage();
                 healing.statuses.change(slot, |status| status.compared = false);
             }

@@ -16,6 +16,7 @@ use crate::read::resolve;
 use crate::set::bucket_view::BucketView;
 use crate::set::operation::Operation;
 use crate::set::redirect::following;
+use crate::slowness::service::suspect_by_round_trips;
 use futures_util::future::{self, LocalBoxFuture};
 use openlake_drive::Key;
 use std::collections::HashMap;
@@ -23,7 +24,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Between two deliveries of the limits of cache buckets.
+/// Between two deliveries of the limits of cache buckets, and two looks at the round trips of links.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(10);
 
 pub struct Reconciler {
@@ -41,7 +42,7 @@ impl Reconciler {
             // Side by side: keys must be resolved while a sweep takes its time.
             let sweeping = sweep_loop(&self.healing, &self.buckets, &self.replaced_uploads);
             future::join5(
-                resolve_loop(&self.healing),
+                future::join(resolve_loop(&self.healing), self.round_trip_loop()),
                 sweeping,
                 copy_loop(&self.healing, &self.state),
                 follow_upgrade(&self.healing.coordinator, &self.state),
@@ -49,6 +50,14 @@ impl Reconciler {
             )
             .await;
         })
+    }
+    async fn round_trip_loop(&self) {
+        loop {
+            self.healing.coordinator.runtime.sleep(REFRESH_INTERVAL).await;
+            for (_, slot) in self.healing.with_slots() {
+                suspect_by_round_trips(&self.healing.coordinator, slot.set);
+            }
+        }
     }
     /// Keeps the limits on this core's drives current, and frees what they hold of deleted cache buckets. Runs as long as the node.
     pub fn cache_limits_loop(&self) -> LocalBoxFuture<'_, ()> {

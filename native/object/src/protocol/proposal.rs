@@ -106,6 +106,14 @@ impl Proposal {
         }
         self
     }
+    /// Whether its records bring all their bytes.
+    pub fn is_inline(&self) -> bool {
+        !self
+            .shards
+            .iter()
+            .flatten()
+            .any(|shard| matches!(shard, Shard::Staged { .. } | Shard::Held))
+    }
     /// Slots that it goes to.
     pub fn targets(&self) -> SlotMask {
         (0u8..)

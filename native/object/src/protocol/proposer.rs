@@ -156,9 +156,15 @@ impl Proposer {
         let index = self.rounds.len();
         let round = Round::new(proposal, own, held, operation.quorum.slots());
         let targets = round.targets();
+        let slow = if own && round.proposal.is_inline() {
+            operation.slots_to_leave_out(targets)
+        } else {
+            0
+        };
         self.rounds.push(round);
-        for slot in operation.slots().filter(|slot| targets & bit(*slot) != 0) {
-            self.send_accept(index, slot, Duration::ZERO);
+        self.send_accepts(index, targets & !slow);
+        if slow != 0 && !Box::pin(self.is_accepted_by_default_quorum(index)).await {
+            self.send_accepts(index, slow);
         }
         let mut until: Option<Instant> = None;
         loop {
@@ -181,6 +187,18 @@ impl Proposer {
                 return if refused { Proposed::Refused } else { Proposed::Silent };
             }
         }
+    }
+
+    /// Waits for that while the slots answer as usual.
+    async fn is_accepted_by_default_quorum(&mut self, index: usize) -> bool {
+        let (needed, delay) = (self.operation.quorum.default_write(), self.operation.hedge_delay());
+        let until = self.operation.coordinator.after(delay * CONTENDED_TIMEOUT);
+        while count(self.rounds[index].accepted) < needed {
+            if self.rounds[index].met_trouble() || !self.next_reply(Some(until)).await {
+                return false;
+            }
+        }
+        true
     }
 
     /// Asks all slots to promise a new ballot. Once W did, `enough` decides whether their answers suffice; if not, the slow ones get a

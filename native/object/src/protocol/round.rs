@@ -148,6 +148,10 @@ impl Round {
     pub fn awaits_more_untaken(&self) -> bool {
         self.untaken != 0 && self.open() != 0
     }
+    /// Whether a slot has refused it, or has failed to answer.
+    pub fn met_trouble(&self) -> bool {
+        self.closed & !self.accepted != 0 || self.tries.iter().any(|tries| *tries > 1)
+    }
     /// Slots that may still accept it.
     pub fn open(&self) -> SlotMask {
         self.targets & !self.closed & !self.accepted

@@ -21,6 +21,7 @@ pub(crate) struct Gather {
     pub answers: SmallVec<[(u8, KeyState); 2]>,
     pub shards: Vec<(u8, ShardBytes)>,
     asked: SlotMask,
+    heard: SlotMask,
     /// Answers that came at once, and were not looked at yet.
     at_hand: SmallVec<[(u8, Answer); 2]>,
     pending: Fetches,
@@ -34,6 +35,7 @@ impl Gather {
             answers: SmallVec::with_capacity(operation.quorum.read_data()),
             shards: Vec::new(),
             asked: 0,
+            heard: 0,
             at_hand: SmallVec::new(),
             pending: Fetches::default(),
         }
@@ -89,6 +91,10 @@ impl Gather {
             }
         }
     }
+    /// The slots that have neither answered nor failed.
+    pub fn unheard(&self) -> SlotMask {
+        !self.heard
+    }
     pub fn is_idle(&self) -> bool {
         self.pending() == 0
     }
@@ -102,6 +108,7 @@ impl Gather {
     pub async fn next(&mut self, wait: Duration) -> Option<bool> {
         if !self.at_hand.is_empty() {
             let (slot, answer) = self.at_hand.remove(0);
+            self.heard |= bit(slot);
             return Some(self.take_up(slot, answer));
         }
         let wait = wait.min(self.operation.deadline.remaining());
@@ -109,6 +116,7 @@ impl Gather {
             return None;
         }
         let (slot, result) = self.pending.next(&self.operation, wait).await?;
+        self.heard |= bit(slot);
         Some(result.is_ok_and(|answer| self.take_up(slot, answer)))
     }
     /// Notes an answer. Returns whether it counts.

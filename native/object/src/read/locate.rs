@@ -181,6 +181,7 @@ async fn conclude(operation: &Rc<Operation>, gather: &mut Gather, finding: Findi
     let shards = std::mem::take(&mut gather.shards);
     let located = |found: Found, shards| Located {
         shards,
+        unheard: gather.unheard(),
         ..Located::new(found.head, found.holders)
     };
     match finding {

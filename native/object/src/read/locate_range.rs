@@ -39,7 +39,7 @@ pub(crate) async fn locate_range(operation: &Rc<Operation>, range: ByteSpan) -> 
 fn ask_data_slots(operation: &Operation, requests: &mut SliceRequests, ByteSpan { first, length }: ByteSpan) {
     let endless = Geometry::new(operation.quorum.data() as u8, 0, BLOCK_SHIFT, u64::MAX);
     for (slot, slice) in plan_slices(&endless, first..first.saturating_add(length)) {
-        if !operation.coordinator.slot_health.is_down(operation.slot_id(slot)) {
+        if !operation.avoids(slot) {
             requests.ask(slot, Want::GuessedSlice(slice));
         }
     }

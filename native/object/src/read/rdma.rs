@@ -8,6 +8,7 @@ use crate::error::StoreError;
 use crate::read::moved_version::{self, FoundAgain};
 use crate::read::version::{ReadError, Version};
 use crate::set::slot_mask::{SlotMask, bit, count};
+use crate::set::timed_call::TimedCall;
 use bytes::Bytes;
 use futures_util::future::{LocalBoxFuture, join, join_all, try_join_all};
 use openlake_checksum::{combine, crc64};
@@ -124,7 +125,7 @@ impl Delivery {
             .slots
             .get(usize::from(slot))
             .is_some_and(|place| place.node == coordinator.node);
-        if coordinator.slot_health.is_down(id) || !coordinator.slots.is_reachable(id) {
+        if operation.avoids(slot) || !coordinator.slots.is_reachable(id) {
             Some(DataPath::HolderUnavailable)
         } else if is_local {
             Some(DataPath::Holder)
@@ -179,7 +180,9 @@ impl Delivery {
             operation.caller().fence(),
         );
         operation.caller().count_call(&request);
+        let timed = operation.caller().time_call(slot, &request);
         let blocks = mesh.deliver(id, fence, request, (&self.client, places), holders).await?;
+        timed.into_iter().for_each(TimedCall::end_delivered);
         let lengths = blocks.iter().map(|block| u64::from(block.length));
         let is_complete = lengths.eq(wanted.iter().map(|part| part.end - part.start));
         is_complete.then(|| wanted.iter().map(|part| part.start).zip(blocks).collect())

@@ -4,7 +4,7 @@ use crate::body::stripe::{Geometry, geometry_of};
 use crate::metadata::lost::loss_mark;
 use crate::read::fetches::Fetches;
 use crate::read::gather::STRAGGLER_FACTOR;
-use crate::set::operation::Operation;
+use crate::set::operation::{Operation, USUAL_PAUSE};
 use crate::set::slot_mask::{SlotMask, bit};
 use bytes::Bytes;
 use openlake_drive::{Answer, Head, KeyState, Request, ShardBytes, Slice, SliceBytes, Want, WriteId};
@@ -12,9 +12,6 @@ use smallvec::SmallVec;
 use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
-
-/// Doing without a slice costs k blocks, so it is awaited for longer than a busy node usually pauses.
-const MIN_SLICE_TIMEOUT: Duration = Duration::from_millis(20);
 
 /// The slices that hold some payload bytes, in order, each with its slot.
 pub(crate) type SlicePlan = SmallVec<[(u8, Slice); 2]>;
@@ -112,8 +109,9 @@ impl SliceRequests {
         (for_bytes, self.open.len() - for_bytes)
     }
 
+    /// Doing without a slice costs k blocks, so it is awaited for longer.
     pub fn slice_timeout(&self) -> Duration {
-        (self.operation.hedge_delay() * STRAGGLER_FACTOR).max(MIN_SLICE_TIMEOUT)
+        (self.operation.hedge_delay() * STRAGGLER_FACTOR).max(USUAL_PAUSE)
     }
 
     /// Takes up the next answer or failure. False: none came in time.
@@ -220,10 +218,9 @@ impl Slices {
 
     /// Asks for the slices that have not come yet. False: a slot is of no use.
     pub async fn complete(&mut self, operation: &Rc<Operation>, missing: &[(u8, Slice)]) -> bool {
-        let health = &operation.coordinator.slot_health;
         if missing
             .iter()
-            .any(|(slot, _)| self.unusable & bit(*slot) != 0 || health.is_down(operation.slot_id(*slot)))
+            .any(|(slot, _)| self.unusable & bit(*slot) != 0 || operation.avoids(*slot))
         {
             return false;
         }

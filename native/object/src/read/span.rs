@@ -69,12 +69,11 @@ impl Version {
     /// Asks the slots in `wanted`. If one is unavailable, late or not a holder, asks as many others as reconstruction needs.
     fn ask_for_span(&self, span: &mut Span, wanted: SlotMask, needed: usize) {
         let slots = self.geometry.slots() as u8;
-        let is_down = |slot: u8| self.operation.coordinator.slot_health.is_down(self.operation.slot_id(slot));
         // A wide set spreads its small reads over the parity drives, but reconstructing every stripe of a long one would cost a tenth more.
         let is_wide = self.head.coding.data > MAX_DATA_SHARDS;
-        let holders = self.holders | if is_wide { self.skipped_slot() } else { 0 };
+        let holders = self.holders | if is_wide { self.unheard } else { 0 };
         for slot in (0..slots).filter(|slot| wanted & holders & bit(*slot) != 0) {
-            if (span.have | span.asked) & bit(slot) == 0 && !is_down(slot) {
+            if (span.have | span.asked) & bit(slot) == 0 && !self.operation.avoids(slot) {
                 self.send_for_span(span, slot);
             }
         }

@@ -134,10 +134,7 @@ impl Version {
         let replicated = self.head.coding.replicated;
         if !hedged && !replicated {
             for slot in (0..slots).filter(|slot| wanted & self.holders & bit(*slot) != 0) {
-                if !has(stripe, slot)
-                    && stripe.asked & bit(slot) == 0
-                    && !self.operation.coordinator.slot_health.is_down(self.operation.slot_id(slot))
-                {
+                if !has(stripe, slot) && stripe.asked & bit(slot) == 0 && !self.operation.avoids(slot) {
                     self.send(stripe, slot);
                 }
             }

@@ -19,6 +19,8 @@ pub(crate) struct Located {
     pub head: Head,
     /// Slots known to hold its bytes.
     pub holders: SlotMask,
+    /// Slots that were not asked, or were late. They probably hold its bytes too.
+    pub unheard: SlotMask,
     /// Blocks that came with the head.
     pub shards: Vec<(u8, ShardBytes)>,
     /// Of a short range. All slots that have not failed then count as holders, because only a few were asked.
@@ -32,6 +34,7 @@ impl Located {
         Located {
             head,
             holders,
+            unheard: 0,
             shards,
             slices,
         }
@@ -58,6 +61,7 @@ pub(crate) struct Version {
     pub geometry: Geometry,
     /// Slots known to hold its bytes.
     pub holders: SlotMask,
+    pub unheard: SlotMask,
     /// Blocks that came along with the head.
     pub shards: Vec<(u8, ShardBytes)>,
     slices: Option<Slices>,
@@ -84,6 +88,7 @@ impl Version {
         let Located {
             head,
             holders,
+            unheard,
             mut shards,
             slices,
         } = located;
@@ -96,6 +101,7 @@ impl Version {
             head,
             geometry,
             holders,
+            unheard,
             shards,
             slices,
             unusable: 0,

@@ -89,7 +89,10 @@ impl Mover {
     pub fn is_any_backfilling(&self, running: &RunningMove) -> bool {
         let mut sets = running.layout.sets.iter();
         sets.any(|set| {
-            let is_backfilling = |slot: u8| self.coordinator.slot_health.lateness(SlotId { set: set.id, slot }) == 1;
+            let is_backfilling = |slot: u8| {
+                let (health, id) = (&self.coordinator.slot_health, SlotId { set: set.id, slot });
+                health.is_backfilling(id) && !health.is_down(id)
+            };
             (set.id == running.source || running.targets.contains(&set.id)) && (0..set.slots.len() as u8).any(is_backfilling)
         })
     }

@@ -13,17 +13,20 @@ use crate::set::hints::Hints;
 use crate::set::key_queue::KeyQueue;
 use crate::set::manifest_cache::ManifestCache;
 use crate::set::narrow_coding::{self, NARROW_SINCE};
+use crate::set::node_work::CoreWork;
 use crate::set::recent_reads::RecentReads;
 use crate::set::routing::Routing;
 use crate::set::slot_calls::SlotCalls;
 use crate::set::slot_health::SlotHealth;
 use crate::set::slots::Slots;
+use crate::set::slow_members::SlowMembers;
 use foldhash::HashMap;
 use futures_util::future::LocalBoxFuture;
 use openlake_drive::{Ballot, WriteId};
 use openlake_encryption::KeyRing;
 use openlake_erasure::Code;
 use openlake_io::{Instant, Runtime};
+use openlake_peer::SlotId;
 use std::cell::{Cell, OnceCell, RefCell};
 use std::rc::{Rc, Weak};
 use std::sync::Arc;
@@ -50,6 +53,7 @@ pub(crate) struct CoordinatorOptions {
     pub ballots: Arc<Ballots>,
     pub keys: Arc<KeyRing>,
     pub cluster_version: Arc<RecordedVersion>,
+    pub slow_members: Arc<SlowMembers>,
 }
 
 /// The mean of the last values; those further back count less.
@@ -92,6 +96,7 @@ pub(crate) struct Coordinator {
     pub cache_records: CacheRecords,
     pub degraded_reads: RefCell<DegradedReads>,
     pub slot_calls: RefCell<SlotCalls>,
+    pub work: Arc<CoreWork>,
     pub recent_reads: RecentReads,
     pub manifests: ManifestCache,
     pub keys: WrappingKeys,
@@ -102,6 +107,7 @@ pub(crate) struct Coordinator {
     turns: Cell<u64>,
     codes: RefCell<HashMap<(u8, u8), Rc<Code>>>,
     buckets: OnceCell<Weak<dyn BucketRevisions>>,
+    on_suspicion: OnceCell<Box<dyn Fn(SlotId)>>,
 }
 
 impl Coordinator {
@@ -111,7 +117,7 @@ impl Coordinator {
             runtime: runtime.clone(),
             slots,
             deadline: options.deadline,
-            slot_health: SlotHealth::new(runtime),
+            slot_health: SlotHealth::new(runtime, options.slow_members),
             routing: RefCell::default(),
             key_queue: KeyQueue::default(),
             hints: Hints::default(),
@@ -125,6 +131,7 @@ impl Coordinator {
             cache_records: CacheRecords::default(),
             degraded_reads: RefCell::default(),
             slot_calls: RefCell::default(),
+            work: Arc::default(),
             recent_reads: RecentReads::default(),
             manifests: ManifestCache::new(options.manifest_bytes),
             keys: WrappingKeys::new(runtime, options.keys),
@@ -134,7 +141,16 @@ impl Coordinator {
             cluster_version: options.cluster_version,
             codes: RefCell::default(),
             buckets: OnceCell::new(),
+            on_suspicion: OnceCell::new(),
         })
+    }
+    /// Sets what has a slot probed. It is set once.
+    pub fn on_suspicion(&self, report: Box<dyn Fn(SlotId)>) {
+        let _ = self.on_suspicion.set(report);
+    }
+    /// A slot may be slow.
+    pub fn suspect(&self, slot: SlotId) {
+        self.on_suspicion.get().inspect(|report| report(slot));
     }
     /// Sets the reader of bucket records. Without it, requests that meet a newer revision fail.
     pub fn set_buckets(&self, buckets: Weak<dyn BucketRevisions>) {

@@ -18,7 +18,7 @@ pub(crate) struct Offer {
 }
 
 impl Offer {
-    /// With the holders that seem available. `None`: the cluster has no direct transfers.
+    /// With the holders that seem available, and are not slow. `None`: the cluster has no direct transfers.
     pub fn new(operation: &Rc<Operation>, write_id: WriteId, span: Span) -> Option<Offer> {
         let coordinator = &operation.coordinator;
         let is_supported = coordinator.slots.mesh().is_some() && coordinator.cluster_version() >= DIRECT_SINCE;
@@ -27,7 +27,7 @@ impl Offer {
         }
         let holder = |slot: u8| {
             let id = operation.slot_id(slot);
-            let is_available = coordinator.slots.is_reachable(id) && !coordinator.slot_health.is_down(id);
+            let is_available = coordinator.slots.is_reachable(id) && !operation.avoids(slot);
             let place = operation.layout().place(id).filter(|_| is_available)?;
             Some(Holder {
                 node: place.node,
@@ -45,7 +45,7 @@ impl Offer {
     /// Leaves out the drives that are being backfilled, which may lack the version.
     pub fn for_read(mut self) -> Offer {
         for (slot, holder) in self.operation.slots().zip(&mut self.holders) {
-            holder.take_if(|_| self.operation.coordinator.slot_health.lateness(self.operation.slot_id(slot)) > 0);
+            holder.take_if(|_| self.operation.coordinator.slot_health.is_backfilling(self.operation.slot_id(slot)));
         }
         self
     }

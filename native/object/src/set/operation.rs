@@ -8,6 +8,7 @@ use crate::set::client_terms::ClientTerms;
 use crate::set::coordinator::Coordinator;
 use crate::set::deadline::Deadline;
 use crate::set::destination::Destination;
+use crate::set::left_out::dispensable;
 use crate::set::narrow_coding::{allows_narrow, narrow_data};
 use crate::set::quorum::Quorum;
 use crate::set::router::Router;
@@ -19,10 +20,14 @@ use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
 use openlake_drive::{Answer, Ballot, Coding, Head, Key, NARROW_OBJECT_BYTES, RESERVED_BUCKET, Request, Space, WriteId};
 use openlake_peer::{CallError, ClusterLayout, SetLayout, SlotId, Urgency};
+use smallvec::SmallVec;
 use std::cell::Cell;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
+
+/// A busy node pauses for up to this long now and then.
+pub(crate) const USUAL_PAUSE: Duration = Duration::from_millis(20);
 
 /// The context of an operation on a key.
 pub(crate) struct Operation {
@@ -175,15 +180,38 @@ impl Operation {
     pub fn slots(&self) -> std::ops::Range<u8> {
         0..self.quorum.slots() as u8
     }
-    /// How long a slow slot is worth waiting for: the 95th percentile of the slowest slot's answer times, between 2 and 200 ms.
+    /// The slots that the cluster takes for slow. A cache has no other slot to turn to.
+    pub fn slow_slots(&self) -> SlotMask {
+        match self.target().properties().has_redundancy {
+            true => self.coordinator.slot_health.slow_slots(self.set(), Some(self.coordinator.node)),
+            false => 0,
+        }
+    }
+    /// Whether a read should do without a slot if it can.
+    pub fn avoids(&self, slot: u8) -> bool {
+        self.slow_slots() & bit(slot) != 0 || self.coordinator.slot_health.is_down(self.slot_id(slot))
+    }
+    /// The slow ones of `slots`, if this is a client's write that can do without them.
+    pub fn slots_to_leave_out(&self, slots: SlotMask) -> SlotMask {
+        match self.terms.current() {
+            Some(_) => dispensable(&self.coordinator, self.set(), slots, self.slow_slots()),
+            None => 0,
+        }
+    }
+    /// How long a late slot is worth waiting for: the 95th percentile of the slowest sound slot's answer times, between 2 and 200 ms. A
+    /// straggler that is not known to be slow cannot raise it far above that of the k-th fastest.
     pub fn hedge_delay(&self) -> Duration {
-        let longest = self
-            .slots()
-            .map(|slot| self.coordinator.slots.hedge_after(self.slot_id(slot)))
-            .max();
-        longest
-            .unwrap_or_default()
-            .clamp(Duration::from_millis(2), Duration::from_millis(200))
+        let slow = self.slow_slots();
+        let sound = self.slots().filter(|slot| slow & bit(*slot) == 0);
+        let delays = sound.map(|slot| self.coordinator.slots.hedge_after(self.slot_id(slot)));
+        let mut delay = delays.clone().max().unwrap_or_default();
+        if delay > USUAL_PAUSE {
+            let mut delays: SmallVec<[Duration; 16]> = delays.collect();
+            delays.sort_unstable();
+            let of_needed = delays.get(self.quorum.read_data() - 1).copied().unwrap_or(delay);
+            delay = delay.min(USUAL_PAUSE.max(of_needed * 2));
+        }
+        delay.clamp(Duration::from_millis(2), Duration::from_millis(200))
     }
     /// Waits before another round, longer each time.
     pub async fn back_off(&self, round: u32) {

@@ -7,8 +7,9 @@ use crate::set::degraded_reads::DegradedReads;
 use crate::set::router::Router;
 use crate::set::silence::{Silence, Silences, describe, is_backfilling};
 use crate::set::target::Target;
+use crate::set::timed_call::TimedCall;
 use openlake_drive::mutation::{Mutation, is_on};
-use openlake_drive::{Answer, Request, Route, Shard};
+use openlake_drive::{Answer, REQUEST_WORK_BYTES, Request, Route, Shard};
 use openlake_peer::{CallError, Fence, SlotId, Urgency};
 
 /// How often a request is sent again because a node knows a newer bucket revision.
@@ -26,7 +27,7 @@ pub(crate) struct Caller<'operation> {
     pub(super) urgency: Urgency,
 }
 
-impl Caller<'_> {
+impl<'operation> Caller<'operation> {
     fn target(&self) -> &Target {
         &self.router.destination.target
     }
@@ -91,7 +92,10 @@ impl Caller<'_> {
         }
         let id = self.slot_id(slot);
         self.count_call(request);
+        let timed = self.time_call(slot, request);
         let result = coordinator.slots.call(id, fence, route, request.clone(), limit).await;
+        timed.into_iter().for_each(|timed| timed.end(&result));
+        coordinator.work.add(result.as_ref().map_or(0, Answer::block_bytes) as u64);
         // Earlier responses may be from a replaced machine, and must not complete a quorum (protocol.md, "Replaced machines").
         let set = self.router.destination.set();
         if !matches!(request, Request::Blocks { .. }) && coordinator.slots.heard_replaced_machine(set, self.deadline.began) {
@@ -126,6 +130,9 @@ impl Caller<'_> {
         if *answer == Answer::Full && matches!(request, Request::Accept { record, .. } if matches!(record.shard, Shard::Inline(_))) {
             health.mark_full(id);
         }
+        if matches!(answer, Answer::Failed(_) | Answer::Blank | Answer::Wrong(_)) {
+            health.mark_failed(id);
+        }
         if is_backfilling(answer) {
             health.mark_backfilling(id);
         }
@@ -141,6 +148,20 @@ impl Caller<'_> {
 
     pub fn count_call(&self, request: &Request) {
         self.coordinator.slot_calls.borrow_mut().add(request, self.urgency);
+        let sent_bytes = match request {
+            Request::Stage(part) => part.chunk.len() as u64,
+            _ => 0,
+        };
+        self.coordinator.work.add(REQUEST_WORK_BYTES + sent_bytes);
+    }
+
+    /// Only the calls that a client waits for show whether a slot is slow.
+    pub fn time_call(&self, slot: u8, request: &Request) -> Option<TimedCall<'operation>> {
+        if self.urgency == Urgency::Healing || !self.target().properties().shows_health {
+            return None;
+        }
+        let slots = self.router.destination.set().slots.len();
+        TimedCall::begin(self.coordinator, (self.slot_id(slot), slots), request)
     }
 
     /// Updates the counters of degraded reads, unless this is a healing operation.

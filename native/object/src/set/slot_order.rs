@@ -81,20 +81,29 @@ pub(crate) fn read_order(operation: &Operation) -> SlotOrder {
     late_last(operation, order)
 }
 
-/// Puts backfilling slots later, and slots that recently failed last.
+/// Puts backfilling slots later, then slow ones, and slots that recently failed last.
 fn late_last(operation: &Operation, order: SlotOrder) -> SlotOrder {
-    let health = &operation.coordinator.slot_health;
-    if !health.any_late() {
+    let (health, slow) = (&operation.coordinator.slot_health, operation.slow_slots());
+    if !health.any_late() && slow == 0 {
         return order;
     }
-    by_rank(order.into_iter(), |slot| health.lateness(operation.slot_id(slot)))
+    by_rank(order.into_iter(), |slot| {
+        lateness(operation, slow, slot) + u8::from(health.is_backfilling(operation.slot_id(slot)))
+    })
 }
 
-/// `slots` in the order to ask them for blocks: those that answer first, and among these the holders.
+/// An even rank, which callers refine.
+fn lateness(operation: &Operation, slow: SlotMask, slot: u8) -> u8 {
+    match operation.coordinator.slot_health.is_down(operation.slot_id(slot)) {
+        true => 4,
+        false => 2 * u8::from(slow & bit(slot) != 0),
+    }
+}
+
+/// `slots` in the order to ask them for blocks: those that answer promptly first, and among these the holders.
 pub(crate) fn likeliest_first(operation: &Operation, slots: impl Iterator<Item = u8>, holders: SlotMask) -> SlotOrder {
-    by_rank(slots, |slot| {
-        2 * u8::from(operation.coordinator.slot_health.is_down(operation.slot_id(slot))) + u8::from(holders & bit(slot) == 0)
-    })
+    let slow = operation.slow_slots();
+    by_rank(slots, |slot| lateness(operation, slow, slot) + u8::from(holders & bit(slot) == 0))
 }
 
 /// Slots sorted by rank, and otherwise as they come. All callers sort the same type, so that sorting is compiled once.
@@ -125,7 +134,9 @@ pub(crate) fn substitution(operation: &Operation) -> Option<Substitution> {
     }
     let (set, coordinator) = (operation.set(), &operation.coordinator);
     let substitution = choose(&set.slots, set.data, coordinator.node).or_else(|| in_turn(set.data, set.parity, operation.turn))?;
-    let is_healthy = !coordinator.slot_health.any_late() && coordinator.slots.is_reachable(operation.slot_id(substitution.data));
+    let is_healthy = !coordinator.slot_health.any_late()
+        && operation.slow_slots() == 0
+        && coordinator.slots.is_reachable(operation.slot_id(substitution.data));
     is_healthy.then_some(substitution)
 }
 

@@ -1,7 +1,7 @@
 //! Stages a large body: sends it to all slots in batches of stripes, invisible to readers. Accepting the record later makes it a version.
 //!
 //! Two batches are in flight at once if memory allows; otherwise batches shrink to one stripe. A slot that falls behind is dropped after a
-//! grace period. The write continues as long as W slots accept every stripe.
+//! grace period, and one that is known to be slow at once, if the default write quorum remains. The write continues as long as W slots accept every stripe.
 
 use crate::body::memory::Hold;
 use crate::body::stream::{Body, check_length};
@@ -11,6 +11,7 @@ use crate::error::StoreError;
 use crate::set::calls::Calls;
 use crate::set::operation::Operation;
 use crate::set::slot_mask::{SlotMask, bit, count};
+use crate::write::standby::{Standby, Withheld};
 use crate::write::stripe_assembler::StripeAssembler;
 use bytes::Bytes;
 use futures_util::FutureExt;
@@ -94,6 +95,7 @@ struct Lanes {
     holds: Vec<Hold>,
     /// Slots that took everything so far.
     alive: SlotMask,
+    standby: Standby,
     /// Stripes in flight, by slot.
     behind: Vec<usize>,
     min_ballot: Ballot,
@@ -103,7 +105,8 @@ struct Lanes {
 /// Reads `body` to its end and stages it. After an error nothing stays staged.
 pub(crate) async fn stage(operation: &Rc<Operation>, write_id: WriteId, coding: Coding, body: &mut dyn Body) -> Result<Staged, StoreError> {
     let slots = operation.quorum.slots();
-    let alive = operation.slots().fold(0, |mask, slot| mask | bit(slot));
+    let all = operation.slots().fold(0, |mask, slot| mask | bit(slot));
+    let slow = operation.slots_to_leave_out(all);
     let mut lanes = Lanes {
         operation: operation.clone(),
         write_id,
@@ -115,7 +118,8 @@ pub(crate) async fn stage(operation: &Rc<Operation>, write_id: WriteId, coding: 
         batch: Batch::default(),
         sent_stripes: 0,
         holds: Vec::new(),
-        alive,
+        alive: all & !slow,
+        standby: Standby::new(slow),
         behind: vec![0; slots],
         min_ballot: Ballot::ZERO,
         replies: Calls::default(),
@@ -205,7 +209,7 @@ impl Lanes {
         let Batch { chunks, stripes, .. } = std::mem::take(&mut self.batch);
         self.operation.deadline.restart();
         for (slot, chunk) in self.operation.slots().zip(chunks) {
-            if self.alive & bit(slot) == 0 || chunk.is_empty() {
+            if self.alive & bit(slot) == 0 && !self.standby.has(slot) || chunk.is_empty() {
                 continue;
             }
             let request = Request::Stage(StagePart {
@@ -216,13 +220,32 @@ impl Lanes {
                 offset: self.sent_stripes << self.coding.block_shift,
                 chunk,
             });
-            let call = self.operation.call(slot, request);
-            self.replies.push(async move { (slot, stripes, call.await) }.boxed_local());
-            if let Some(behind) = self.behind.get_mut(usize::from(slot)) {
-                *behind += stripes;
+            match self.standby.has(slot) {
+                true => self.standby.withhold((slot, stripes, request)),
+                false => self.send((slot, stripes, request)),
             }
         }
         self.sent_stripes += stripes as u64;
+    }
+
+    fn send(&mut self, (slot, stripes, request): Withheld) {
+        let call = self.operation.call(slot, request);
+        self.replies.push(async move { (slot, stripes, call.await) }.boxed_local());
+        if let Some(behind) = self.behind.get_mut(usize::from(slot)) {
+            *behind += stripes;
+        }
+    }
+
+    /// Uses the slow slots after all, if `sound` are fewer than the default write quorum.
+    fn recall_unless_enough(&mut self, sound: SlotMask) {
+        if count(sound) < self.operation.quorum.default_write() {
+            let (slots, requests) = self.standby.recall();
+            if slots != 0 {
+                self.operation.deadline.restart();
+            }
+            self.alive |= slots;
+            requests.into_iter().for_each(|request| self.send(request));
+        }
     }
 
     /// Sends the batch if it is full or has no memory, and waits until there is memory for the next stripe.
@@ -292,6 +315,10 @@ impl Lanes {
         let runtime = self.operation.coordinator.runtime.clone();
         let mut alarm = pin!(runtime.sleep(STRAGGLER_WAIT.min(self.operation.deadline.remaining())));
         loop {
+            let slow = self.operation.slots_to_leave_out(self.alive);
+            if self.standby.have_answered(self.alive & !slow) {
+                self.alive &= !slow;
+            }
             let is_late = |slot: &u8| {
                 self.alive & bit(*slot) != 0 && self.behind.get(usize::from(*slot)).is_some_and(|behind| *behind > in_flight_limit)
             };
@@ -308,6 +335,7 @@ impl Lanes {
                 Some(reply) => self.take(reply),
                 // Without the late slots too few would hold the shard, so they are waited for as long as their requests live.
                 None if count(self.alive & !late) < self.operation.quorum.default_write() => {
+                    self.recall_unless_enough(self.alive & !late);
                     alarm.set(runtime.sleep(STRAGGLER_WAIT));
                 }
                 None => self.alive &= !late,
@@ -325,8 +353,14 @@ impl Lanes {
         let most = self.behind.iter().max().copied().unwrap_or(0);
         self.holds.truncate(most + self.batch.stripes);
         match result {
-            Ok(Answer::Staged { min_ballot }) => self.min_ballot = self.min_ballot.max(min_ballot),
-            _ => self.alive &= !bit(slot),
+            Ok(Answer::Staged { min_ballot }) => {
+                self.min_ballot = self.min_ballot.max(min_ballot);
+                self.standby.note_staged(slot, self.alive);
+            }
+            _ => {
+                self.alive &= !bit(slot);
+                self.recall_unless_enough(self.alive);
+            }
         }
     }
 

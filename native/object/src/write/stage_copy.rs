@@ -4,6 +4,7 @@
 use crate::body::stored::StoredBytes;
 use crate::body::stripe::geometry_of;
 use crate::set::operation::Operation;
+use crate::set::slot_mask::{SlotMask, bit};
 use crate::write::stage::Staged;
 use futures_util::future::join_all;
 use openlake_drive::{Answer, Ballot, Coding, Request, Shard, WriteId};
@@ -15,7 +16,7 @@ const BLOCKS_AT_ONCE: u32 = 32;
 /// What became of one slot's shard.
 enum Copied {
     Complete(Ballot),
-    /// The slot did not answer: it would miss any other write too.
+    /// The slot is slow, or did not answer: it would miss any other write too.
     Missing,
     /// It lacks some of the bytes, or knows no such request. They have to be sent.
     Impossible,
@@ -28,12 +29,15 @@ pub(crate) async fn stage_copy(operation: &Rc<Operation>, write_id: WriteId, cod
     }
     let cut = geometry_of(coding, source.head.payload_size);
     let length = |slot: u8| cut.shard_length(usize::from(slot));
-    let copies = operation
-        .slots()
-        .map(|slot| copy_shard(operation, slot, write_id, source, length(slot).div_ceil(cut.block())));
+    let (slow, quorum) = (operation.slots_to_leave_out(SlotMask::MAX), operation.quorum);
+    let copies = operation.slots().map(async |slot| match slow & bit(slot) {
+        0 => copy_shard(operation, slot, write_id, source, length(slot).div_ceil(cut.block())).await,
+        _ => Copied::Missing,
+    });
     let copied = join_all(copies).await;
     let complete = copied.iter().filter(|copied| matches!(copied, Copied::Complete(_))).count();
-    if complete < operation.quorum.write() || copied.iter().any(|copied| matches!(copied, Copied::Impossible)) {
+    let needed = if slow == 0 { quorum.write() } else { quorum.default_write() };
+    if complete < needed || copied.iter().any(|copied| matches!(copied, Copied::Impossible)) {
         return None;
     }
     let min_ballots = copied.iter().map(|copied| match copied {

@@ -85,7 +85,8 @@ fn staged(operation: &Operation, write_id: WriteId, source: &StoredBytes, slots:
     Staged::new(write_id, operation.slots().map(shard).collect(), min_ballot)
 }
 
-/// Asks all slots. A slow one is waited for, as healing it afterwards would cost the whole shard; one that is known to be down is not.
+/// Asks all slots. A late one is waited for, as healing it afterwards would cost the whole shard; one that is known to be down or slow is
+/// not.
 async fn share(operation: &Rc<Operation>, write_id: WriteId, source: &StoredBytes) -> Shares {
     operation.deadline.restart();
     let ask = |slot: u8| {
@@ -110,7 +111,9 @@ async fn share(operation: &Rc<Operation>, write_id: WriteId, source: &StoredByte
             Ok(Answer::Gone | Answer::Blocks(_)) => shares.lacking |= bit(slot),
             _ => {}
         }
-        let is_awaited = |slot: u8| answered & bit(slot) == 0 && !operation.coordinator.slot_health.is_down(operation.slot_id(slot));
+        let left_out = operation.slots_to_leave_out(shares.staged | !answered);
+        let is_awaited =
+            |slot: u8| (answered | left_out) & bit(slot) == 0 && !operation.coordinator.slot_health.is_down(operation.slot_id(slot));
         if count(shares.staged) >= operation.quorum.write() && !operation.slots().any(is_awaited) {
             break;
         }

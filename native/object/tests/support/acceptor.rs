@@ -206,6 +206,8 @@ impl Acceptor {
             Request::Usage { from, .. } => self.usage(from),
             Request::CacheUsage { buckets } => usage::of_empty_cache(buckets.len()),
             Request::Barrier { .. }
+            | Request::Probe(_)
+            | Request::Load
             | Request::CacheLookup { .. }
             | Request::NextSpace { .. }
             | Request::HealScan { .. }

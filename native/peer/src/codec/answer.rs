@@ -34,6 +34,7 @@
 //! 31 witnessed     the fields of a set view, watermark, confirmed by u64                      (version 6)
 //! 32 slice         state, write id 16, block u32, offset u32, the stored checksum of the block u64,
 //!                  those of its bytes before and after the slice 2 u64, bytes bulk            (version 7)
+//! 33 load          work u64, time of a probe u64 in microseconds                              (version 7)
 //! 40 declined                                                                                 (version 4; before: ack)
 //! ```
 
@@ -243,6 +244,11 @@ impl Wire for Answer {
                 writer.u8(29);
                 digests.encode(writer);
             }
+            Answer::Load { work_bytes, probe_us } => {
+                writer.u8(33);
+                writer.u64(*work_bytes);
+                writer.u64(*probe_us);
+            }
             Answer::Declined if writer.version() < DECLINES_SINCE => Answer::Ack.encode(writer),
             Answer::Declined => writer.u8(40),
             Answer::Blank => Answer::Failed(BLANK.to_owned()).encode(writer),
@@ -319,6 +325,10 @@ impl Wire for Answer {
             32 => Answer::Slice {
                 state: Wire::decode(cursor)?,
                 slice: Box::new(Wire::decode(cursor)?),
+            },
+            33 => Answer::Load {
+                work_bytes: cursor.u64()?,
+                probe_us: cursor.u64()?,
             },
             40 => Answer::Declined,
             value => {

@@ -8,6 +8,7 @@
 //!          5 layout   reload for u32                                                (version 3; before: ping)
 //!          6 job      bytes                                                         (version 4; before: ping)
 //!          7 region   bytes u32, set u32, slot u8                                   (version 6; before: 3)
+//!          8 health   bytes; the answer is that of a job                            (version 7; before: ping)
 //! answer   1 done
 //!          3 passing
 //!          2 pong     wall clock u64 in milliseconds since 1970, loaded u8
@@ -24,8 +25,12 @@ use crate::{NodeAnswer, NodeRequest, SlotId};
 const LATENCY_SINCE: u8 = 3;
 /// The protocol version that added `job`.
 pub const JOBS_SINCE: u8 = 4;
+/// The protocol version that added `health`, and the probes of drives.
+pub const PROBES_SINCE: u8 = 7;
 /// The protocol version in which a request for a region names the slot.
 const REGION_SLOTS_SINCE: u8 = 6;
+
+wire_struct!(SlotId { set, slot }, min_bytes = 5);
 
 impl Wire for NodeRequest {
     const MIN_BYTES: usize = 1;
@@ -41,8 +46,7 @@ impl Wire for NodeRequest {
             NodeRequest::Region { bytes, slot: Some(slot) } if writer.version() >= REGION_SLOTS_SINCE => {
                 writer.u8(7);
                 writer.u32(*bytes);
-                writer.u32(slot.set);
-                writer.u8(slot.slot);
+                slot.encode(writer);
             }
             NodeRequest::Region { bytes, .. } => {
                 writer.u8(3);
@@ -59,6 +63,11 @@ impl Wire for NodeRequest {
             NodeRequest::Job(job) => {
                 writer.u8(6);
                 writer.bytes(job);
+            }
+            NodeRequest::Health(_) if writer.version() < PROBES_SINCE => NodeRequest::Ping.encode(writer),
+            NodeRequest::Health(message) => {
+                writer.u8(8);
+                writer.bytes(message);
             }
         }
     }
@@ -77,12 +86,10 @@ impl Wire for NodeRequest {
             4 => NodeRequest::Latency,
             5 => NodeRequest::Layout { reload_for: cursor.u32()? },
             6 => NodeRequest::Job(cursor.bytes()?),
+            8 => NodeRequest::Health(cursor.bytes()?),
             7 => NodeRequest::Region {
                 bytes: cursor.u32()?,
-                slot: Some(SlotId {
-                    set: cursor.u32()?,
-                    slot: cursor.u8()?,
-                }),
+                slot: Some(Wire::decode(cursor)?),
             },
             value => {
                 return Err(DecodeError::Unknown {

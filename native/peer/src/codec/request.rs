@@ -30,14 +30,16 @@
 //! 26 open intake   expected shard                                                                 (version 4; before: next space)
 //! 27 close intake  write id 16                                                                    (version 4; before: next space)
 //! 28 read many     bucket u64, names list bytes                                                   (version 4; before: next space)
+//! 29 probe         as stage blocks                                                                (version 7; before: next space)
+//! 30 load                                                                                         (version 7; before: next space)
 //! 55 list versions as list                                                                        (version 4; before: scan)
 //! 56 list pending  as list, link u64                                                              (version 4; before: scan)
 //! ```
 
 use super::list::{LIST, LIST_PENDING, LIST_VERSIONS, SCAN, decode_range, encode_range};
 use super::record::{decode_space, decode_spot, encode_spot};
-use super::stage::{decode_stage, encode_stage};
-use super::{Cursor, DIRECT_SINCE, DecodeError, HANDOFFS_SINCE, Wire, Writer, cache};
+use super::stage::{decode_part, encode_part, encode_stage};
+use super::{Cursor, DIRECT_SINCE, DecodeError, HANDOFFS_SINCE, PROBES_SINCE, Wire, Writer, cache};
 use openlake_drive::{Key, Request, ShardName, Space, Step, WriteId};
 
 /// The protocol versions that added `stage copy`, `usage`, `stage share`, `inline shards` and `witness`.
@@ -229,6 +231,12 @@ impl Wire for Request {
                 writer.u8(15);
                 step.encode(writer);
             }
+            Request::Probe(_) | Request::Load if writer.version() < PROBES_SINCE => PAST_LAST_BUCKET.encode(writer),
+            Request::Probe(part) => {
+                writer.u8(29);
+                encode_part(writer, part, true);
+            }
+            Request::Load => writer.u8(30),
             Request::CacheLookup { bucket, names } => cache::encode_names(writer, 24, *bucket, names),
             Request::ReadMany { bucket, names } => cache::encode_names(writer, 28, *bucket, names),
             Request::CacheUsage { buckets } => cache::encode_usage(writer, buckets),
@@ -246,7 +254,9 @@ impl Wire for Request {
                 first: cursor.u32()?,
                 count: cursor.u32()?,
             },
-            tag @ (3 | 21) => decode_stage(cursor, tag == 21)?,
+            tag @ (3 | 21) => Request::Stage(decode_part(cursor, tag == 21)?),
+            29 => Request::Probe(decode_part(cursor, true)?),
+            30 => Request::Load,
             4 => Request::Unstage {
                 write_id: Wire::decode(cursor)?,
             },

@@ -64,7 +64,7 @@ impl Drop for Place {
 /// Bytes of objects that a request brings.
 pub fn bulk_bytes(request: &Request) -> usize {
     match request {
-        Request::Stage(part) => part.chunk.len(),
+        Request::Stage(part) | Request::Probe(part) => part.chunk.len(),
         Request::Accept { record, .. } => match &record.shard {
             Shard::Inline(bytes) | Shard::Copied(bytes) => bytes.len(),
             _ => 0,
@@ -89,6 +89,7 @@ pub fn answer_bytes(request: &Request, version: u8) -> usize {
             true => (slice.length as usize).max(SMALL_PAYLOAD_BYTES as usize).min(LARGEST_BLOCK_BYTES),
             false => LARGEST_BLOCK_BYTES,
         },
+        Request::Probe(part) => part.chunk.len(),
         Request::ReadMany { names, .. } if version >= SEALED_REGIONS_SINCE => {
             (names.len() * SMALL_PAYLOAD_BYTES as usize).min(MAX_BULK_BYTES)
         }

@@ -94,6 +94,8 @@ impl SlotServer for Slot {
                 | Request::SlotOwnership { .. }
                 | Request::OpenIntake(_)
                 | Request::CloseIntake { .. }
+                | Request::Probe(_)
+                | Request::Load
                 | Request::StageShare { .. }
                 | Request::StageCopy { .. } => Answer::Failed("not played here".to_owned()),
                 Request::Scan { limit, .. } | Request::List { limit, .. } | Request::HealScan { limit, .. } => {

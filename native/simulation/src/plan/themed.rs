@@ -17,6 +17,20 @@ impl Plan {
     }
     /// The same about something given.
     pub fn of_theme(theme: Theme, seed: u64, shape: Option<Shape>) -> Plan {
+        let plan = Plan::without_slow_members(theme, seed, shape);
+        // The first seeds are those by which mutations are found.
+        match seed > 400 && Random::new(seed ^ 0x510_3e3b).percent(25) {
+            true => plan.with_slow_members(),
+            false => plan,
+        }
+    }
+    /// The load lasts longer, so that much of it comes after a member is known to be slow.
+    pub fn with_slow_members(mut self) -> Plan {
+        self.faults.kinds.push(Fault::Slow);
+        self.load_ms += 5_000;
+        self
+    }
+    fn without_slow_members(theme: Theme, seed: u64, shape: Option<Shape>) -> Plan {
         let theme = theme.resolved(seed);
         if theme == Theme::Cache {
             return cache(seed, shape);
@@ -65,7 +79,7 @@ fn cache(seed: u64, shape: Option<Shape>) -> Plan {
     let mut random = Random::new(seed ^ 0xca_c4e);
     let beside = [(50, Theme::Mixed), (20, Theme::Machines), (30, Theme::Lifetime)];
     let beside = random.weighted(&beside).unwrap_or(Theme::Mixed);
-    let mut plan = Plan::of_theme(beside, seed, shape);
+    let mut plan = Plan::without_slow_members(beside, seed, shape);
     plan.theme = Theme::Cache;
     // The smallest cache evicts all the time.
     plan.cache = Some(CacheLimits {

@@ -1,6 +1,7 @@
 //! What a run of the reference cluster has measured, and the goal for each figure.
 
 use super::size::{PAUSE, Reference};
+use super::slow_member::WithSlowMember;
 use super::traffic::Traffic;
 use openlake_fabric::SimEndpointCounts;
 use std::fmt;
@@ -33,6 +34,7 @@ pub struct Figures {
     pub(super) messages_per_mib: f64,
     pub(super) idle_get: GetCost,
     pub(super) busy_get: GetCost,
+    pub(super) with_slow_member: Option<WithSlowMember>,
 }
 
 struct Row {
@@ -72,7 +74,7 @@ impl Figures {
         } = busiest.copied().unwrap_or_default();
         let (idle, busy, most_connections) = (self.idle_get, self.busy_get, 2 * self.reference.nodes);
         let cost = |cost: GetCost| format!("{:.2}, in {} ms", cost.calls_per_mib, cost.time.as_millis());
-        vec![
+        let mut rows = vec![
             row(
                 "Failed requests",
                 format!("{} of {}", self.problems.len(), self.requests),
@@ -131,7 +133,17 @@ impl Figures {
                 "at most 1.5 times as many",
                 busy.calls_per_mib <= 1.5 * idle.calls_per_mib,
             ),
-        ]
+        ];
+        rows.extend(self.with_slow_member.map(|WithSlowMember { is_named, sound_get, get }| {
+            let named = if is_named { "named" } else { "not named" };
+            row(
+                "A relayed GET with a slow member",
+                format!("{} ms instead of {}; {named}", get.as_millis(), sound_get.as_millis()),
+                "at most 1.5 times as long; named",
+                is_named && get <= sound_get * 3 / 2,
+            )
+        }));
+        rows
     }
 }
 

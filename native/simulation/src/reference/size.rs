@@ -1,5 +1,6 @@
 //! The dimensions of the reference cluster, and of its small variant.
 
+use openlake_object::SlowCause;
 use std::time::Duration;
 
 pub const DATA: u8 = 12;
@@ -25,6 +26,8 @@ pub struct Reference {
     pub clients_at_once: usize,
     /// Cores that receive the checkpoint.
     pub checkpoint_cores: usize,
+    /// What is slow about a further node during the load. One node's drives always answer late.
+    pub slow: Option<SlowCause>,
 }
 
 impl Reference {
@@ -39,6 +42,7 @@ impl Reference {
         clients: 512,
         clients_at_once: 128,
         checkpoint_cores: 4,
+        slow: None,
     };
 
     /// The same budgets for each core, in seconds.

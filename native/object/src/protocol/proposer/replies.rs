@@ -1,7 +1,7 @@
 //! Sends the requests of both phases, and records their answers.
 
 use super::{Proposer, Reply};
-use crate::set::slot_mask::bit;
+use crate::set::slot_mask::{SlotMask, bit};
 use futures_util::FutureExt;
 use futures_util::future::{Either, select};
 use openlake_drive::{Answer, Ballot, Request};
@@ -114,7 +114,13 @@ impl Proposer {
         }
     }
 
-    pub(super) fn send_accept(&mut self, index: usize, slot: u8, delay: Duration) {
+    pub(super) fn send_accepts(&mut self, index: usize, slots: SlotMask) {
+        for slot in self.operation.slots().filter(|slot| slots & bit(*slot) != 0) {
+            self.send_accept(index, slot, Duration::ZERO);
+        }
+    }
+
+    fn send_accept(&mut self, index: usize, slot: u8, delay: Duration) {
         let round = &mut self.rounds[index];
         let Some(record) = round.proposal.record(slot, round.flipped & bit(slot) != 0) else {
             return;
