@@ -5,7 +5,7 @@ import { isVoting, type SlotFacts } from '../layout/health.ts';
 import type { ErasureSet } from '../layout/layout.ts';
 import { slotFacts } from '../layout/slot-reports.ts';
 import { markSlow, mergeSlowMembers, slownessOf } from '../layout/slow-members.ts';
-import { type SlowMember, slowPart } from '../text/slow-member.ts';
+import { causeOf, type SlowMember, slowPart } from '../text/slow-member.ts';
 import type { DriveReport, Observation, Report } from './report.ts';
 import { latestRates } from './traffic.ts';
 
@@ -25,7 +25,7 @@ export type Member = {
   /** Only if it is current. */
   readonly report: Report | undefined;
   readonly drives: readonly Drive[];
-  /** What is slow of it, apart from drives that do not serve. */
+  /** What is slow of it. Of a node that does not serve, only its link is. */
   readonly slow: readonly SlowMember[];
 };
 
@@ -58,7 +58,9 @@ function assessMember(observed: Observation, places: readonly Place[], listed: r
   const drives = [...places, ...unused]
     .toSorted((left, right) => left.index - right.index)
     .map((place) => withSlowness(assessDrive(place, observed), listed));
-  const slow = listed.filter((entry) => drives.some((drive) => drive.isVoting && slownessOf(drive.facts, listed) === entry));
+  // A full link loses pings, so its node is unreachable now and then.
+  const isNamed = (drive: Drive, entry: SlowMember): boolean => drive.isVoting || causeOf(entry) === 'Link';
+  const slow = listed.filter((entry) => drives.some((drive) => isNamed(drive, entry) && slownessOf(drive.facts, listed) === entry));
   const state = stateOf(linkFailure, report, { drives, slow });
   const status = {
     id,

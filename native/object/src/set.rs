@@ -13,6 +13,7 @@ pub(crate) mod deadline;
 pub(crate) mod degraded_reads;
 pub(crate) mod destination;
 pub(crate) mod grants;
+pub(crate) mod hedge_budget;
 pub(crate) mod hints;
 pub(crate) mod key_queue;
 mod late_calls;

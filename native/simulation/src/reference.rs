@@ -25,7 +25,7 @@ use openlake_fabric::{SimHost, SimMemory};
 use openlake_io::{Runtime, SimOptions, SimPort, SimWorld};
 use openlake_object::MemoryShares;
 pub use size::Reference;
-use size::{DATA, PARITY, PAUSE};
+use size::{DATA, LIMIT, PARITY, PAUSE};
 use slow_member::run_with_slow_member;
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -40,8 +40,6 @@ const PORT: SimPort = SimPort {
     bytes_per_second: 12_500_000_000,
     buffer_bytes: u64::MAX,
 };
-/// A step that takes longer is stuck.
-const LIMIT: Duration = Duration::from_secs(30);
 
 impl Reference {
     /// Starts the cluster, and runs the load.

@@ -19,6 +19,8 @@ fn a_small_cluster_names_a_slow_member_and_does_without_it() {
     for cause in SlowCause::ALL {
         meets_all_goals(Reference {
             slow: Some(cause),
+            // Any core may be asked to probe, for which it needs peer connections.
+            coordinators: Reference::SMALL.cores,
             ..Reference::SMALL
         });
     }

@@ -59,6 +59,10 @@ test('a node that is down is not slow, and an outdated report names nobody', () 
   assert.deepEqual(titles(withNodeDown(listing(sampleSlowMember(3, 'Node')), 0)), ['gpu-001 is unreachable']);
 });
 
+test('a slow link stays named while its pings are lost', () => {
+  assert.ok(titles(withNodeDown(listing(sampleSlowMember(3, 'Link')), 3)).includes('gpu-004 has a slow network link'));
+});
+
 test('the command for hosts does not wait out a slow host, and does not take it for one that is down', async () => {
   const observing = observeHosts(
     sampleConfig().nodes,

@@ -26,6 +26,29 @@ async fn publish(drive: &Drive, ballot: crate::protocol::ballot::Ballot, id: u64
 }
 
 #[test]
+fn a_probe_writes_and_reads_the_device_and_keeps_nothing() {
+    let (folder, runtime) = (Folder::new("probe"), runtime());
+    runtime.run(async {
+        let drive = open(&runtime, folder.path()).await;
+        let (bytes, before) = (Bytes::copy_from_slice(&pattern(1, 4 * BLOCK)), drive.status());
+        let probe = Request::Probe(StagePart {
+            key: key("k"),
+            write_id: write_id(1),
+            block_shift: 16,
+            shard_length: bytes.len() as u64,
+            offset: 0,
+            chunk: Chunk::new(&bytes, 16),
+        });
+        assert_eq!(drive.handle(probe).await.block_bytes(), bytes.len());
+        let after = drive.status();
+        assert!(after.written_bytes - before.written_bytes >= bytes.len() as u64);
+        assert!(after.read_bytes - before.read_bytes >= bytes.len() as u64);
+        assert_eq!((after.live_bytes, after.keys), (before.live_bytes, before.keys));
+        assert!(matches!(drive.handle(Request::Load).await, Answer::Load { probe_us: 1.., .. }));
+    });
+}
+
+#[test]
 fn restaged_bytes_do_not_replace_a_held_shard() {
     let (folder, runtime) = (Folder::new("held"), runtime());
     runtime.run(async {

@@ -3,6 +3,7 @@
 use crate::sim::fault_counts::DeviceFaults;
 use crate::sim::node::Node;
 use crate::sim::options::SimOptions;
+use crate::sim::slowness::{SimSlowness, Slow};
 use crate::sim::world::SimWorld;
 use std::io;
 use std::path::Path;
@@ -24,6 +25,13 @@ impl SimWorld {
         });
         if missed {
             state.schedule_iteration_soon(node);
+        }
+    }
+
+    /// Makes a node slow, or no longer. What is delayed already stays so.
+    pub fn set_slowness(&self, node: u32, kind: Option<SimSlowness>) {
+        if let Some(node) = self.shared.enter().nodes.get_mut(&node) {
+            node.slow = Slow::new(kind);
         }
     }
 

@@ -1,7 +1,6 @@
 //! Machines that work, but slowly.
 
 use crate::sim::handle::End;
-use crate::sim::world::SimWorld;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -33,6 +32,9 @@ fn queue(busy_until: &mut u64, now: u64, bytes: usize, bytes_per_second: u64) ->
 }
 
 impl Slow {
+    pub fn new(kind: Option<SimSlowness>) -> Slow {
+        Slow { kind, ..Slow::default() }
+    }
     pub fn disk_delay(&mut self, now: u64, file: &Path, bytes: usize) -> u64 {
         match &self.kind {
             Some(SimSlowness::Drive { path, bytes_per_second }) if file.starts_with(path) => {
@@ -55,14 +57,5 @@ impl Slow {
         };
         let period = period.as_nanos() as u64;
         (now % period >= runs.as_nanos() as u64).then(|| now.next_multiple_of(period))
-    }
-}
-
-impl SimWorld {
-    /// Makes a node slow, or no longer. What is delayed already stays so.
-    pub fn set_slowness(&self, node: u32, kind: Option<SimSlowness>) {
-        if let Some(node) = self.shared.enter().nodes.get_mut(&node) {
-            node.slow = Slow { kind, ..Slow::default() };
-        }
     }
 }

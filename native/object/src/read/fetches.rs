@@ -2,6 +2,7 @@
 //! toward the hedge delay.
 
 use crate::set::calls::Calls;
+use crate::set::hedge_budget::MAX_HEDGE_DELAY;
 use crate::set::operation::Operation;
 use futures_util::FutureExt;
 use futures_util::future::{Either, select};
@@ -68,8 +69,20 @@ impl Fetches {
     pub fn is_empty(&self) -> bool {
         self.pending.is_empty()
     }
-    /// The next answer. `None`: none came for `hedge_delay` although all were asked, or the operation's time is up.
+    /// The next answer. `None`: it is time to ask others, or the operation's time is up.
     pub async fn next(&mut self, operation: &Operation, hedge_delay: Duration) -> Option<Reply> {
+        let reply = self.next_within(operation, hedge_delay).await;
+        if reply.is_some() || operation.coordinator.allows_hedge() {
+            return reply;
+        }
+        let longer = MAX_HEDGE_DELAY.saturating_sub(hedge_delay).min(operation.deadline.remaining());
+        if longer.is_zero() || self.is_empty() {
+            return None;
+        }
+        Box::pin(self.next_within(operation, longer)).await
+    }
+    /// `None`: no answer came for `hedge_delay` although all were asked.
+    async fn next_within(&mut self, operation: &Operation, hedge_delay: Duration) -> Option<Reply> {
         let runtime = &operation.coordinator.runtime;
         let mut until = runtime.now().after(hedge_delay);
         loop {

@@ -9,6 +9,7 @@ use crate::set::cache_slot::record::CacheRecords;
 use crate::set::client_latency::CoreLatency;
 use crate::set::cluster_version::RecordedVersion;
 use crate::set::degraded_reads::DegradedReads;
+use crate::set::hedge_budget::HedgeBudget;
 use crate::set::hints::Hints;
 use crate::set::key_queue::KeyQueue;
 use crate::set::manifest_cache::ManifestCache;
@@ -104,6 +105,7 @@ pub(crate) struct Coordinator {
     boot: u32,
     ballots: Arc<Ballots>,
     cluster_version: Arc<RecordedVersion>,
+    hedge_budget: HedgeBudget,
     turns: Cell<u64>,
     codes: RefCell<HashMap<(u8, u8), Rc<Code>>>,
     buckets: OnceCell<Weak<dyn BucketRevisions>>,
@@ -121,6 +123,7 @@ impl Coordinator {
             routing: RefCell::default(),
             key_queue: KeyQueue::default(),
             hints: Hints::default(),
+            hedge_budget: HedgeBudget::default(),
             turns: Cell::default(),
             body_budget: BodyBudget::new(options.body_bytes),
             preserve_budget: BodyBudget::new(PRESERVE_BYTES),
@@ -187,6 +190,11 @@ impl Coordinator {
     /// A client reads or writes bytes.
     pub fn note_client(&self) {
         self.client_requests.set(self.client_requests.get() + 1);
+    }
+    /// Whether a read may be hedged before the longest hedge delay.
+    pub fn allows_hedge(&self) -> bool {
+        let hedges = self.degraded_reads.borrow().hedged;
+        self.hedge_budget.allows_hedge(self.client_requests.get(), hedges)
     }
     /// Records the latency of a client's request that has succeeded.
     pub fn note_served(&self, began: Instant) {

@@ -10,8 +10,8 @@ const LATE_FACTOR: u32 = 4;
 const MIN_LATE: Duration = Duration::from_millis(10);
 /// A call that a hedge has overtaken never gets as old as that.
 const MIN_ABANDONED: Duration = Duration::from_millis(2);
-/// One such call is reason enough, because a client that moves large objects makes few.
-const VERY_LATE: Duration = Duration::from_millis(250);
+/// One call that is twice as late, and takes so long, is reason enough, because a client that moves large objects makes few.
+const VERY_LATE: Duration = Duration::from_millis(100);
 /// A late call adds two to a score, and another one subtracts one.
 const SUSPECT_SCORE: u8 = 8;
 const MAX_SCORE: u8 = 32;
@@ -77,7 +77,7 @@ impl LateCalls {
             score.value = score.value.saturating_sub(1);
             return false;
         }
-        let is_very_late = call.duration >= VERY_LATE;
+        let is_very_late = call.duration >= VERY_LATE.max(series.median * 2 * LATE_FACTOR);
         if score.value < SUSPECT_SCORE {
             score.due = score.due.max(if is_very_late { now } else { now.after(SUSTAINED) });
         }

@@ -8,6 +8,7 @@ use crate::set::client_terms::ClientTerms;
 use crate::set::coordinator::Coordinator;
 use crate::set::deadline::Deadline;
 use crate::set::destination::Destination;
+use crate::set::hedge_budget::MAX_HEDGE_DELAY;
 use crate::set::left_out::dispensable;
 use crate::set::narrow_coding::{allows_narrow, narrow_data};
 use crate::set::quorum::Quorum;
@@ -211,7 +212,7 @@ impl Operation {
             let of_needed = delays.get(self.quorum.read_data() - 1).copied().unwrap_or(delay);
             delay = delay.min(USUAL_PAUSE.max(of_needed * 2));
         }
-        delay.clamp(Duration::from_millis(2), Duration::from_millis(200))
+        delay.clamp(Duration::from_millis(2), MAX_HEDGE_DELAY)
     }
     /// Waits before another round, longer each time.
     pub async fn back_off(&self, round: u32) {

@@ -6,6 +6,7 @@ mod first_version;
 mod golden;
 mod handoff;
 mod healing;
+mod probe;
 mod slice;
 mod slot_ownership;
 mod stage;
@@ -216,6 +217,7 @@ fn request() -> impl Strategy<Value = Request> {
         healing::request(),
         direct::request(),
         slice::request(),
+        probe::request(),
         handoff::request(),
         cache::request(),
     ]
@@ -266,6 +268,7 @@ fn answer() -> impl Strategy<Value = Answer> {
         healing::answer(),
         direct::answer(),
         slice::answer(),
+        probe::answer(),
         handoff::answer(),
         cache::answer(),
         (vec(row, 0..3), covers, any::<bool>()).prop_map(|(rows, covers, backfilling)| Answer::Page {

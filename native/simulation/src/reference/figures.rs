@@ -1,7 +1,6 @@
 //! What a run of the reference cluster has measured, and the goal for each figure.
 
 use super::size::{PAUSE, Reference};
-use super::slow_member::WithSlowMember;
 use super::traffic::Traffic;
 use openlake_fabric::SimEndpointCounts;
 use std::fmt;
@@ -15,6 +14,15 @@ const PROBLEMS_PRINTED: usize = 10;
 pub struct GetCost {
     pub calls_per_mib: f64,
     pub time: Duration,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct WithSlowMember {
+    /// All nodes name it with its cause, and no other member.
+    pub is_named: bool,
+    /// The median time of a relayed GET through the other nodes, before and afterwards.
+    pub sound_get: Duration,
+    pub get: Duration,
 }
 
 /// Displayed as a table.

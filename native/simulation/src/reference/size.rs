@@ -7,6 +7,8 @@ pub const DATA: u8 = 12;
 pub const PARITY: u8 = 4;
 /// A job that computes between two reads.
 pub const PAUSE: Duration = Duration::from_secs(600);
+/// A step that takes longer is stuck.
+pub const LIMIT: Duration = Duration::from_secs(30);
 
 /// The size of a cluster and of its load.
 #[derive(Clone, Copy, Debug)]

@@ -1,8 +1,9 @@
 //! The job's load while one member of the reference cluster is slow.
 
-use super::LIMIT;
 use super::client::Site;
+use super::figures::WithSlowMember;
 use super::load::Load;
+use super::size::LIMIT;
 use crate::slowness::slowness;
 use openlake_io::SimWorld;
 use openlake_object::{SlowCause, place};
@@ -11,15 +12,6 @@ use std::rc::Rc;
 use std::time::Duration;
 
 const KNOWN_AFTER: Duration = Duration::from_secs(10);
-
-#[derive(Clone, Copy, Debug)]
-pub struct WithSlowMember {
-    /// All nodes name it with its cause, and no other member.
-    pub is_named: bool,
-    /// The median time of a relayed GET through the other nodes, before and afterwards.
-    pub sound_get: Duration,
-    pub get: Duration,
-}
 
 /// Makes the holder of a data shard of the probe slow.
 pub fn run_with_slow_member(world: &SimWorld, site: &Site, load: &Rc<Load>, cause: SlowCause) -> WithSlowMember {
