@@ -17,6 +17,8 @@ export type Machine = {
   readonly ip: (words: string) => void;
   /** Plugs its storage interface into the switch or into nothing. It keeps its carrier. */
   readonly patch: (to: 'switch' | 'nothing') => void;
+  /** Limits its management interface in both directions to a rate of tc(8), such as `6mbit`, until the result is disposed. */
+  readonly limit: (rate: string) => Disposable;
 };
 
 export type TwoNetworks = Disposable & {
@@ -36,6 +38,16 @@ function configure(run: (words: string) => void, host: number): void {
   run(`address add 10.82.0.${host}/24 dev storage`);
   run(`address add fd82::${host}/64 dev storage nodad`);
   for (const name of ['lo', 'manage', 'storage']) run(`link set dev ${name} up`);
+}
+
+/** A queue limits only what is sent, so each end of the cable gets one. */
+function limit(namespace: string, { port, rate }: { readonly port: string; readonly rate: string }): Disposable {
+  const onBothEnds = (verb: string, queue: string): void => {
+    for (const end of [`qdisc ${verb} dev ${port}`, `-n ${namespace} qdisc ${verb} dev manage`])
+      execFileSync('tc', `${end} ${queue}`.split(' '));
+  };
+  onBothEnds('add', `root tbf rate ${rate} burst 16kb latency 100ms`);
+  return { [Symbol.dispose]: () => onBothEnds('del', 'root') };
 }
 
 export function startTwoNetworks(count: number): TwoNetworks {
@@ -61,6 +73,7 @@ export function startTwoNetworks(count: number): TwoNetworks {
       under: ['ip', 'netns', 'exec', namespace],
       ip: there,
       patch: (to) => void ip(`link set dev storage${host} ${to === 'switch' ? 'master storage' : 'nomaster'}`),
+      limit: (rate) => limit(namespace, { port: `manage${host}`, rate }),
     };
   });
   const bytes: TwoNetworks['bytes'] = () => {
@@ -70,6 +83,10 @@ export function startTwoNetworks(count: number): TwoNetworks {
     return { manage: sum('manage'), storage: sum('storage') };
   };
   const dispose = (): void => {
+    // A namespace takes its interfaces with it only later, when the next machines may need their names.
+    for (const network of ['manage', 'storage']) {
+      for (const host of [...namespaces.map((_, index) => index + 1), '']) ip(`link del dev ${network}${host}`);
+    }
     for (const namespace of namespaces) ip(`netns del ${namespace}`);
   };
   return { machines, bytes, [Symbol.dispose]: dispose };
