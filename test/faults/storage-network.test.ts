@@ -61,34 +61,40 @@ async function writeAndRead(client: S3Client, Key: string): Promise<void> {
   assert.ok(Body.equals((await reply.Body?.transformToByteArray()) ?? Buffer.alloc(0)));
 }
 
-/** A new client of the library, whose endpoint is on the management network, writes an object and reads it. Returns why it was not direct. */
-async function transferDirectly(under: readonly string[]): Promise<string> {
+/** Runs a new client of the library, whose endpoint is on the management network. None of its operations may fail. */
+async function runLibrary(under: readonly string[], changes: Partial<LoadConfig> & Pick<LoadConfig, 'work'>): Promise<LoadResult> {
   const { credentials, cluster } = (nodes[0] as NodeProcess).config;
+  const load: LoadConfig = {
+    endpoints: [`${machines[0]?.address}:9000`],
+    certificateDigests: [createHash('sha256').update(new X509Certificate(server.certificate).raw).digest('hex')],
+    accessKey: credentials[0]?.access_key ?? '',
+    secretKey: credentials[0]?.secret_key ?? '',
+    region: cluster.region,
+    bucket: Bucket,
+    prefix: 'direct/',
+    transport: 'direct',
+    sizeBytes: 32 * 2 ** 20,
+    objects: 1,
+    batchKeys: 0,
+    streams: 1,
+    threads: 1,
+    startMs: 0,
+    warmUpMs: 0,
+    durationMs: 200,
+    ...changes,
+  };
+  const [program, ...args] = [...under, process.execPath, path.join(import.meta.dirname, 'library-load.ts'), JSON.stringify(load)];
+  const { code, stdout, stderr } = await runProgram(program, { args });
+  assert.equal(code, 0, stderr);
+  const result = JSON.parse(stdout) as LoadResult;
+  assert.deepEqual(result.failures, []);
+  return result;
+}
+
+/** Writes an object and reads it. Returns why that was not direct. */
+async function transferDirectly(under: readonly string[]): Promise<string> {
   for (const work of ['write', 'read'] as const) {
-    const load: LoadConfig = {
-      work,
-      endpoints: [`${machines[0]?.address}:9000`],
-      certificateDigests: [createHash('sha256').update(new X509Certificate(server.certificate).raw).digest('hex')],
-      accessKey: credentials[0]?.access_key ?? '',
-      secretKey: credentials[0]?.secret_key ?? '',
-      region: cluster.region,
-      bucket: Bucket,
-      prefix: 'direct/',
-      transport: 'direct',
-      sizeBytes: 32 * 2 ** 20,
-      objects: 1,
-      batchKeys: 0,
-      streams: 1,
-      threads: 1,
-      startMs: 0,
-      warmUpMs: 0,
-      durationMs: 200,
-    };
-    const [program, ...args] = [...under, process.execPath, path.join(import.meta.dirname, 'library-load.ts'), JSON.stringify(load)];
-    const { code, stdout, stderr } = await runProgram(program, { args });
-    assert.equal(code, 0, stderr);
-    const { failures, fallbackShare, fallbackReason } = JSON.parse(stdout) as LoadResult;
-    assert.deepEqual(failures, []);
+    const { fallbackShare, fallbackReason } = await runLibrary(under, { work });
     if (fallbackShare > 0) return `${work}: ${fallbackReason}`;
   }
   return '';
@@ -183,6 +189,60 @@ test('once it is named, under load, the bytes of peers and of direct transfers c
 
 test('a client that cannot reach it keeps its direct transfers', async () => {
   await awaitDirectOn('manage', { under: outsider.under, least: 0.99 });
+});
+
+async function causeAt(node: NodeProcess): Promise<string> {
+  return ((await node.admin('/v1/info')) as InfoView).network?.problem?.cause ?? '';
+}
+
+/** Waits until every node reports a problem that names the MTU. */
+async function awaitMtuNamed(): Promise<void> {
+  await waitForValue(
+    'the nodes to name the MTU',
+    () => Promise.all(nodes.map(causeAt)),
+    (causes) => causes.every((cause) => cause.includes('MTU')),
+  );
+}
+
+async function repairMtu(): Promise<void> {
+  for (const machine of networks.machines) machine.dropLarge(undefined);
+  await awaitViews(addresses.storage);
+}
+
+test('no transfer of the library fails if the network begins to drop large packets, and all move to the other one', async (context) => {
+  outsider.ip('link set dev storage up');
+  const loads = [
+    { work: 'write', prefix: 'whole/', sizeBytes: 8 * 2 ** 20, objects: 16, durationMs: 3_600_000 },
+    { work: 'write', prefix: 'parts/', objects: 4, durationMs: 3_600_000 },
+    { work: 'read', durationMs: 5_000 },
+  ] as const;
+  const idleBytes = networks.bytes().storage;
+  const running = Promise.all(loads.map((load) => runLibrary(outsider.under, load)));
+  await waitForValue(
+    'the transfers to begin',
+    () => Promise.resolve(networks.bytes().storage - idleBytes),
+    (bytes) => bytes > 64 * 2 ** 20,
+  );
+  for (const machine of networks.machines) machine.dropLarge(STORAGE.IPv4);
+  const slowestMs = (await running).map(({ latencies }) => Math.max(...latencies.map(([us]) => us)) / 1000);
+  context.diagnostic(`the slowest operations took ${slowestMs.join(', ')} ms`);
+  await awaitMtuNamed();
+  await awaitRelayedOn('manage', addresses.member);
+  await awaitDirectOn('manage', { under: outsider.under, least: 0.98 });
+  await repairMtu();
+});
+
+test('idle nodes notice that the large packets of one host are dropped, and clients that theirs are, in one direction', async () => {
+  for (const machine of machines) machine.dropLarge(last.storage.IPv4);
+  await awaitMtuNamed();
+  await repairMtu();
+  for (const machine of machines) machine.dropLarge(outsider.storage.IPv4);
+  await awaitDirectOn('manage', { under: outsider.under, least: 0.98 });
+  await repairMtu();
+  outsider.dropLarge(STORAGE.IPv4);
+  await awaitDirectOn('manage', { under: outsider.under, least: 0.98 });
+  await repairMtu();
+  await awaitDirectOn('storage', { under: outsider.under });
 });
 
 test('a node whose interface leads nowhere, or loses its address, is reported and serves over its own address until that is repaired', async () => {

@@ -19,6 +19,8 @@ export type Machine = {
   readonly patch: (to: 'switch' | 'nothing') => void;
   /** Limits its management interface in both directions to a rate of tc(8), such as `6mbit`, until the result is disposed. */
   readonly limit: (rate: string) => Disposable;
+  /** Silently drops the packets above 1,500 bytes from this address or range, or from none. The storage network's MTU is 9,000. */
+  readonly dropLarge: (source: string | undefined) => void;
 };
 
 export type TwoNetworks = Disposable & {
@@ -60,10 +62,12 @@ export function startTwoNetworks(count: number): TwoNetworks {
     const host = index + 1;
     ip(`netns add ${namespace}`);
     for (const network of ['manage', 'storage']) {
-      ip(`link add name ${network}${host} type veth peer name ${network} netns ${namespace}`);
+      const mtu = `mtu ${network === 'storage' ? 9000 : 1500}`;
+      ip(`link add name ${network}${host} ${mtu} type veth peer name ${network} ${mtu} netns ${namespace}`);
       ip(`link set dev ${network}${host} master ${network} up`);
     }
     const there = (words: string): void => void ip(`-n ${namespace} ${words}`);
+    const iptables = (words: string): void => void ip(`netns exec ${namespace} iptables --table mangle ${words}`);
     configure(there, host);
     // The gateway forwards nothing, so what a machine cannot reach itself is dropped silently.
     there(`route add default via 10.81.0.${OWN_HOST}`);
@@ -74,6 +78,10 @@ export function startTwoNetworks(count: number): TwoNetworks {
       ip: there,
       patch: (to) => void ip(`link set dev storage${host} ${to === 'switch' ? 'master storage' : 'nomaster'}`),
       limit: (rate) => limit(namespace, { port: `manage${host}`, rate }),
+      dropLarge: (source) => {
+        iptables('--flush');
+        if (source !== undefined) iptables(`--append PREROUTING --source ${source} --match length --length 1501:65535 --jump DROP`);
+      },
     };
   });
   const bytes: TwoNetworks['bytes'] = () => {

@@ -79,7 +79,7 @@ impl Client {
         if config.concurrency == 0 {
             return Err(Error::invalid("concurrency is 0, expected at least 1"));
         }
-        let session = Arc::new(Session::new(config));
+        let session = Arc::new_cyclic(|session| Session::new(config, discovery::prober(session.clone())));
         Ok(Client { session })
     }
 

@@ -22,25 +22,36 @@ const MAX_HEAD_BYTES: usize = 64 << 10;
 /// Load balancers and NAT gateways silently drop connections that are idle for long.
 pub(crate) const MAX_IDLE: Duration = Duration::from_secs(30);
 
+/// Runs before each attempt to read or write, with the time since the last progress. Its error ends the wait.
+pub(crate) type Watch<'a> = &'a dyn Fn(Duration) -> Result<()>;
+
 /// When to stop waiting for the server.
 #[derive(Clone, Copy)]
 pub(crate) struct Wait<'a> {
     pub(crate) call: &'a Call<'a>,
     /// The longest time without progress.
     pub(crate) timeout: Duration,
+    pub(crate) watch: Watch<'a>,
 }
 
-impl Wait<'_> {
+impl<'a> Wait<'a> {
+    pub(crate) fn new(call: &'a Call<'a>, timeout: Duration) -> Wait<'a> {
+        let watch = &|_| Ok(());
+        Wait { call, timeout, watch }
+    }
+
     /// Repeats `step` while it would block.
     fn until<T>(self, mut step: impl FnMut() -> io::Result<T>) -> Result<T> {
-        let mut blocked_at = None;
+        let (mut blocked_at, mut silence) = (None, Duration::ZERO);
         loop {
             self.call.check()?;
+            (self.watch)(silence)?;
             match step() {
                 Ok(value) => return Ok(value),
                 Err(error) if matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::Interrupted) => {
                     let now = blocking::now();
-                    if now.since(*blocked_at.get_or_insert(now)) >= self.timeout {
+                    silence = now.since(*blocked_at.get_or_insert(now));
+                    if silence >= self.timeout {
                         return Err(Error::new(
                             Kind::TimedOut,
                             "Timeout",

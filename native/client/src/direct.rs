@@ -25,6 +25,8 @@ const MAX_PIECE_BYTES: u64 = 8 * PIECE_BYTES;
 const SLOW_PAUSE: Duration = Duration::from_secs(300);
 /// After a failure that may pass.
 const FAILURE_PAUSE: Duration = Duration::from_secs(10);
+/// After a failure whose cause the next transfer is likely to avoid.
+const AVOIDABLE_PAUSE: Duration = Duration::from_secs(2);
 /// After a response that only a proxy would cause.
 const REFUSAL_PAUSE: Duration = Duration::from_secs(60);
 /// A write needs every node of its set. With more than one unreachable node in so many, most sets of 16 have one.
@@ -184,6 +186,7 @@ fn declined(session: &Session, direction: Direction, began: Instant, error: Erro
     }
     let pause = match error.kind {
         _ if is_expiring(began) => SLOW_PAUSE,
+        _ if error.is_avoidable() => AVOIDABLE_PAUSE,
         Kind::Other | Kind::NotFound => REFUSAL_PAUSE,
         _ => FAILURE_PAUSE,
     };

@@ -5,11 +5,12 @@ use crate::cluster::{Cluster, NOT_OPENLAKE, description_request, read_descriptio
 use crate::connection::Wait;
 use crate::descriptors::{Purpose, allowance};
 use crate::error::{Error, Kind, Result};
-use crate::session::{Features, Session};
+use crate::nodes::Target;
+use crate::session::{Features, Prober, Session};
 use crate::trust::Trust;
 use openlake_io::{blocking, spawn_thread};
 use serde_json::Value;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 const CLUSTER_REFRESH: Duration = Duration::from_secs(60);
@@ -70,7 +71,7 @@ fn known_features(session: &Arc<Session>) -> Option<Features> {
 fn describe(session: &Session, call: &Call<'_>) -> Result<Value> {
     let (request, timeout) = (description_request(), ENDPOINT_TIMEOUT);
     if session.nodes.any_address().is_some() {
-        match session.send_once(Wait { call, timeout }, &session.nodes.endpoint, &request, &mut read_description) {
+        match session.send_once(Wait::new(call, timeout), &session.nodes.endpoint, &request, &mut read_description) {
             Ok(description) => return Ok(description),
             // The endpoint's name now leads to another store, as it may in the process that has unpickled the client.
             Err(error) if error.code == NOT_OPENLAKE || error.kind == Kind::Denied => session.nodes.update(Cluster::default()),
@@ -115,17 +116,20 @@ fn discover(session: &Session, call: &Call<'_>) -> Result<Features> {
     Ok(features)
 }
 
+/// Probes for a request that has stalled. Transfers that have stalled too may have all connections to holders.
+pub(crate) fn prober(session: Weak<Session>) -> Prober {
+    Box::new(move || session.upgrade().iter().for_each(|session| start_probes(session, Purpose::Request)))
+}
+
 fn probe_nodes(session: &Arc<Session>) {
+    start_probes(session, Purpose::Holders);
+}
+
+fn start_probes(session: &Arc<Session>, purpose: Purpose) {
     for node in session.nodes.start_probes() {
         let (session, probed) = (Arc::clone(session), Arc::clone(&node));
         let started = spawn_thread("openlake-probe", move || {
-            let call = Call::new(None);
-            let wait = Wait {
-                call: &call,
-                timeout: PROBE_TIMEOUT,
-            };
-            let permit = session.descriptors.permit(&call, Purpose::Holders, 1);
-            let result = permit.and_then(|_permit| session.send_permitted(wait, &probed, &description_request(), &mut read_description));
+            let result = probe(&session, &probed, purpose);
             probed.finish_probe(result.as_ref().err());
             // The first answer from the storage network makes the probes of its other addresses due.
             if result.is_ok() {
@@ -136,4 +140,18 @@ fn probe_nodes(session: &Arc<Session>) {
             node.finish_probe(Some(&Error::shortage(error.to_string())));
         }
     }
+}
+
+/// A storage network with a wrong MTU passes small requests, and silently drops the packets of a transfer. So its probes are padded.
+fn probe(session: &Session, target: &Target, purpose: Purpose) -> Result<Value> {
+    let (call, mut request) = (Call::new(None), description_request());
+    request.is_padded = target.is_storage;
+    let _permit = session.descriptors.permit(&call, purpose, 1)?;
+    let result = session.send_permitted(Wait::new(&call, PROBE_TIMEOUT), target, &request, &mut read_description);
+    result.map_err(|mut error| {
+        if target.is_storage && error.kind == Kind::TimedOut {
+            error.message += " for large packets; the MTU may differ along the path";
+        }
+        error
+    })
 }

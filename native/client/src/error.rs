@@ -9,6 +9,7 @@ pub type Result<T> = std::result::Result<T, Error>;
 const WRONG_CLUSTER: &str = "WrongCluster";
 const MALFORMED: &str = "MalformedResponse";
 const OUT_OF_RESOURCES: &str = "OutOfResources";
+const ROUTE_LOST: &str = "StorageNetworkUnreachable";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
@@ -99,6 +100,16 @@ impl Error {
     /// The wait for 100 Continue has timed out. A proxy may be waiting for the body, so it is not the node's failure.
     pub(crate) fn no_continue(timeout: &Error) -> Error {
         Error::new(Kind::Other, "NoContinue", format!("no 100 Continue: {}", timeout.message))
+    }
+
+    pub(crate) fn route_lost() -> Error {
+        let message = "no progress on the storage network, although the node answers at its own address; check routes and the MTU";
+        Error::new(Kind::TimedOut, ROUTE_LOST, message)
+    }
+
+    /// Whether the client knows the cause, and the next transfer is likely to avoid it.
+    pub(crate) fn is_avoidable(&self) -> bool {
+        self.status == 0 && self.code == ROUTE_LOST
     }
 
     pub(crate) fn closed() -> Error {

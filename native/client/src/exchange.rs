@@ -23,7 +23,7 @@ fn converse(wait: Wait<'_>, connection: &mut Connection, request: &Request<'_>, 
         Some(on_continue) => {
             connection.send(wait, head.as_bytes(), &[])?;
             let interim = read_continue(connection, wait).map_err(|error| match error.kind {
-                Kind::TimedOut => Error::no_continue(&error),
+                Kind::TimedOut if !error.is_avoidable() => Error::no_continue(&error),
                 _ => error,
             })?;
             if interim.status != 100 {

@@ -125,7 +125,7 @@ impl Nodes {
         let mut storage_of = |member: &Endpoint, known: Option<Arc<Target>>| {
             let address = storage.remove(member)?;
             let kept = known.filter(|known| known.cluster == identity && known.address.as_ref() == Some(&address));
-            kept.or_else(|| Some(Target::at(address, &identity, Arc::default())))
+            kept.or_else(|| Some(Target::on_storage_network(address, &identity)))
         };
         for node in nodes.iter_mut() {
             let known = node.storage.take();
@@ -242,12 +242,15 @@ impl Nodes {
     pub(crate) fn stats(&self) -> Vec<NodeStats> {
         let describe = |node: &Node| {
             let target = node.target();
+            // A client outside the storage network is no fault, but one that connects there and gets no answer is.
+            let reached = node.storage.iter().filter(|storage| storage.is_reached.load(Ordering::Relaxed));
+            let mut explaining = [target].into_iter().chain(reached);
             NodeStats {
                 name: node.name.clone(),
                 address: target.address.as_ref().map(Endpoint::host).unwrap_or_default(),
                 is_up: target.is_up(),
                 requests: node.targets().map(|target| target.requests.get()).sum(),
-                last_error: lock(&target.health).last_error.clone(),
+                last_error: explaining.find_map(|target| lock(&target.health).last_error.clone()),
             }
         };
         lock(&self.nodes).iter().map(describe).collect()

@@ -155,7 +155,8 @@ fn exchange(
     let mut has_responded = false;
     let is_wanted = |_: u64| wait.call.check().is_ok() && !lease.is_closed();
     let call = Call::new(Some(&is_wanted));
-    let result = session.send_once(Wait { call: &call, timeout }, target, &request, &mut |response| {
+    let (call, watch) = (&call, wait.watch);
+    let result = session.send_once(Wait { call, timeout, watch }, target, &request, &mut |response| {
         has_responded = true;
         if response.head.has("x-amz-rdma-reply", &response.head.status.to_string()) {
             return Ok(Ok(response.head.clone()));

@@ -11,6 +11,10 @@ use openlake_io::blocking;
 
 const USER_AGENT: &str = concat!("openlake-client/", env!("CARGO_PKG_VERSION"));
 const INVOCATION_HEADER: &str = "amz-sdk-invocation-id";
+/// A node responds to a request for its description that has this header with more than a packet too.
+const PADDING_HEADER: &str = "x-openlake-padding";
+/// More than a jumbo frame, and less than the 16 KiB that a node accepts.
+const PADDED_HEAD_BYTES: usize = 12 << 10;
 pub(crate) const REQUEST_ID_HEADER: &str = "x-amz-request-id";
 
 /// Gets the head of 100 Continue, and returns whether the body is still to be sent.
@@ -32,6 +36,8 @@ pub(crate) struct Request<'a> {
     pub(crate) commits: bool,
     /// A token serves one attempt, so the request is never sent twice.
     pub(crate) has_token: bool,
+    /// Its head is longer than any packet.
+    pub(crate) is_padded: bool,
     /// Replaces the configured number.
     pub(crate) max_attempts: Option<u32>,
     /// If set, the body is chunked, and waits for 100 Continue.
@@ -50,6 +56,7 @@ impl<'a> Request<'a> {
             body_sha256: Some(EMPTY_PAYLOAD.to_owned()),
             commits: false,
             has_token: false,
+            is_padded: false,
             max_attempts: None,
             on_continue: None,
         }
@@ -196,6 +203,10 @@ impl<'a> Request<'a> {
         }
         for (name, value) in &headers {
             head.extend([*name, ": ", value.as_str(), "\r\n"]);
+        }
+        if self.is_padded {
+            let padding = "0".repeat(PADDED_HEAD_BYTES.saturating_sub(head.len()));
+            head.extend([PADDING_HEADER, ": 0", &padding, "\r\n"]);
         }
         head + "\r\n"
     }

@@ -24,6 +24,8 @@ use std::time::Duration;
 
 const FIRST_BACKOFF: Duration = Duration::from_millis(50);
 const MAX_BACKOFF: Duration = Duration::from_secs(4);
+/// After this time without progress on the storage network, a probe finds out whether the node or the network is the cause.
+const STALL: Duration = Duration::from_secs(2);
 
 /// What a server offers beyond S3.
 #[derive(Clone, Copy, Default)]
@@ -46,6 +48,9 @@ struct Identity {
 /// Reads a successful response. It runs again for each retry.
 pub(crate) type Reader<'a, T> = &'a mut dyn FnMut(&mut Response<'_>) -> Result<T>;
 
+/// Starts the probes that are due, on threads of their own.
+pub(crate) type Prober = Box<dyn Fn() + Send + Sync>;
+
 /// The state that all operations of a client share.
 pub(crate) struct Session {
     pub(crate) config: Config,
@@ -58,6 +63,7 @@ pub(crate) struct Session {
     pub(crate) stagger: Stagger,
     /// The last `get` has abandoned the body of a large object.
     pub(crate) expects_large: AtomicBool,
+    prober: Prober,
     has_seen_request_id: AtomicBool,
     identity: Mutex<Option<Identity>>,
     /// Buckets outside the configured region.
@@ -65,7 +71,7 @@ pub(crate) struct Session {
 }
 
 impl Session {
-    pub(crate) fn new(config: Config) -> Session {
+    pub(crate) fn new(config: Config, prober: Prober) -> Session {
         // Until the server has described itself, it may be a cluster.
         let descriptors = Descriptors::new(allowance(&config, (!config.endpoint.is_amazon_s3()).then_some(0)));
         Session {
@@ -77,6 +83,7 @@ impl Session {
             descriptors,
             stagger: Stagger::default(),
             expects_large: AtomicBool::new(false),
+            prober,
             has_seen_request_id: AtomicBool::new(false),
             identity: Mutex::default(),
             regions: Mutex::default(),
@@ -119,7 +126,8 @@ impl Session {
         loop {
             let target = self.nodes.select(previous.as_ref(), is_last_resort);
             let timeout = self.timeout(&target, request, attempts);
-            let mut error = match attempt(Wait { call, timeout }, &target) {
+            let watch = &|silence| self.check_route(&target, silence);
+            let mut error = match attempt(Wait { call, timeout, watch }, &target) {
                 Ok(value) => return Ok(value),
                 Err(error) => error,
             };
@@ -156,6 +164,18 @@ impl Session {
             call.sleep(backoff.mul_f64(0.5 + (blocking::random_u64() % 512) as f64 / 1024.0))?;
             previous = Some(target);
         }
+    }
+
+    /// Fails a request that has stalled on the storage network, once a probe has failed there although the node answers at its own address.
+    /// That also ends a request that commits: its node is not paused, and learns that the connection has ended.
+    pub(crate) fn check_route(&self, target: &Target, silence: Duration) -> Result<()> {
+        if !target.is_storage || silence < STALL {
+            return Ok(());
+        }
+        if target.doubt_unless_answered_within(silence) {
+            (self.prober)();
+        }
+        if target.is_lost() { Err(Error::route_lost()) } else { Ok(()) }
     }
 
     /// If another node can take over, the first attempt gets a sixth of the timeout, and each retry twice as much as the one before.

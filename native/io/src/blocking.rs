@@ -15,6 +15,8 @@ use std::time::Duration;
 
 /// The longest time that a call of this module blocks, so that its caller can notice a cancellation.
 pub const TICK: Duration = Duration::from_millis(50);
+/// The same for the reads and writes of a [`Stream`], whose caller also compares the progress of its streams.
+pub const STREAM_TICK: Duration = Duration::from_millis(10);
 
 /// Monotonic time.
 pub fn now() -> crate::engine::time::Instant {
@@ -148,8 +150,8 @@ fn connect(host: &str, port: u16, timeout: Duration) -> io::Result<Stream> {
         match TcpStream::connect_timeout(&address, timeout) {
             Ok(stream) => {
                 sockets::tune(stream.as_raw_fd(), &address)?;
-                stream.set_read_timeout(Some(TICK))?;
-                stream.set_write_timeout(Some(TICK))?;
+                stream.set_read_timeout(Some(STREAM_TICK))?;
+                stream.set_write_timeout(Some(STREAM_TICK))?;
                 return Ok(Stream(stream));
             }
             Err(error) => failure = error,
@@ -158,8 +160,8 @@ fn connect(host: &str, port: u16, timeout: Duration) -> io::Result<Stream> {
     Err(failure)
 }
 
-/// A TCP connection whose reads and writes fail with `WouldBlock` after one [`TICK`] without progress. Dropping it only closes the
-/// descriptor, so a forked child can drop its copy without disturbing the parent.
+/// A TCP connection whose reads and writes fail with `WouldBlock` after one [`STREAM_TICK`] without progress. Dropping it only closes
+/// the descriptor, so a forked child can drop its copy without disturbing the parent.
 pub struct Stream(TcpStream);
 
 impl Stream {
@@ -171,7 +173,15 @@ impl Stream {
         count < 0 && io::Error::last_os_error().kind() == io::ErrorKind::WouldBlock
     }
 
-    /// Waits for at most one [`TICK`] until one of `streams` is no longer silent.
+    /// The bytes that have arrived and were not read yet. It does not block.
+    pub fn unread_bytes(&self) -> usize {
+        let mut count: libc::c_int = 0;
+        // SAFETY: the descriptor is open, and `count` is writable for the call's duration. After a failure it is still 0.
+        unsafe { libc::ioctl(self.0.as_raw_fd(), libc::FIONREAD, &raw mut count) };
+        usize::try_from(count).unwrap_or_default()
+    }
+
+    /// Waits for at most one [`STREAM_TICK`] until one of `streams` is no longer silent.
     pub fn await_any<'a>(streams: impl Iterator<Item = &'a Stream>) -> io::Result<()> {
         let entry = |stream: &Stream| libc::pollfd {
             fd: stream.0.as_raw_fd(),
@@ -179,8 +189,9 @@ impl Stream {
             revents: 0,
         };
         let mut entries: Vec<libc::pollfd> = streams.map(entry).collect();
+        let timeout_ms = STREAM_TICK.as_millis() as libc::c_int;
         // SAFETY: the descriptors are open, and the entries are writable for the call's duration.
-        match unsafe { libc::poll(entries.as_mut_ptr(), entries.len() as libc::nfds_t, TICK.as_millis() as libc::c_int) } {
+        match unsafe { libc::poll(entries.as_mut_ptr(), entries.len() as libc::nfds_t, timeout_ms) } {
             ..0 => Err(io::Error::last_os_error()),
             _ => Ok(()),
         }

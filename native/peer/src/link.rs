@@ -7,6 +7,7 @@
 mod backoff;
 mod connection;
 mod estimate;
+mod frame_probe;
 mod incarnation;
 pub mod pending;
 mod piggyback;
@@ -78,6 +79,8 @@ struct Line {
     /// The time of the last received bytes.
     heard: Rc<Cell<u64>>,
     pinged: Cell<Option<Instant>>,
+    /// When the route is next tested with large frames.
+    probe_due: Cell<Option<Instant>>,
     /// Why this node closed the connection.
     close_reason: RefCell<Option<String>>,
 }

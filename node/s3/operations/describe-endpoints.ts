@@ -10,6 +10,9 @@ const EXTENSIONS_CLUSTER_VERSION = 3;
 /** Below it, a node may hold shards without serving them to clients. */
 const DIRECT_CLUSTER_VERSION = 4;
 const WILDCARD_ADDRESSES: readonly string[] = ['0.0.0.0', '::'];
+/** With this header, a client tests whether its network carries large packets. The response then has more bytes than any jumbo frame. */
+const PADDING_HEADER = 'x-openlake-padding';
+const PADDED_BYTES = 16_384;
 
 type NodeEndpoint = { readonly name: string; readonly endpoint: string; readonly storageEndpoint?: string };
 
@@ -38,7 +41,8 @@ export const describeEndpoints = {
       nodes: nodeEndpoints(config, originOf(request)),
       ...(mayAcceptTokens ? { rdma: { quarantineMs: RDMA_QUARANTINE_MS, trustedNetworks: trustedNetworks(config) } } : {}),
     };
-    return { status: 200, headers: { 'content-type': 'application/json' }, body: JSON.stringify(description) };
+    const body = JSON.stringify(description).padEnd(request.headers.has(PADDING_HEADER) ? PADDED_BYTES : 0);
+    return { status: 200, headers: { 'content-type': 'application/json' }, body };
   },
 } as const satisfies Operation;
 

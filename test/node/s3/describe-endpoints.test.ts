@@ -18,13 +18,22 @@ const NETWORK: ClusterNetwork = {
   ],
 };
 
-async function describe(changes: Partial<ClusterNetwork>, { scheme = 'http', version = 3 } = {}): Promise<Description> {
+async function respond(changes: Partial<ClusterNetwork>, { scheme = 'http', version = 3, extra = {} } = {}): Promise<string> {
   const primitives = { ...memoryPrimitives(new Map()), clusterVersion: () => Promise.resolve(version) };
   const network = (): ClusterNetwork => ({ ...NETWORK, ...changes });
   const send = s3Router({ primitives, owner: { id: 'o', displayName: 'o' }, region: 'r', network }, () => undefined);
-  const reply = await send(controlRequest('GET', '/?openlake', { headers: { host: 's3.example.org', 'x-forwarded-proto': scheme } }));
-  return JSON.parse(reply.body) as Description;
+  const headers = { host: 's3.example.org', 'x-forwarded-proto': scheme, ...extra };
+  return (await send(controlRequest('GET', '/?openlake', { headers }))).body;
 }
+
+async function describe(...options: Parameters<typeof respond>): Promise<Description> {
+  return JSON.parse(await respond(...options)) as Description;
+}
+
+test('a padded request gets the same description in more bytes than a jumbo frame has', async () => {
+  const padded = await respond({}, { extra: { 'x-openlake-padding': '0' } });
+  assert.deepEqual([padded.length, padded.trimEnd()], [16_384, await respond({})]);
+});
 
 test('it lists every node, and the quarantine unless RDMA is off', async () => {
   assert.deepEqual(await describe({}), {

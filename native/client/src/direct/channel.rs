@@ -44,7 +44,7 @@ impl<'a> Channel<'a> {
         };
         Ok(Channel {
             session,
-            wait: Wait { call, timeout },
+            wait: Wait::new(call, timeout),
             start_timeout: timeout,
             shard,
             holder,
@@ -119,15 +119,11 @@ impl<'a> Channel<'a> {
 
     /// The head of the next response, if it has this status.
     pub(super) fn response(&mut self, status: u16) -> Result<Head> {
-        let wait = Wait {
-            timeout: self.start_timeout,
-            ..self.wait
-        };
-        let connection = self.connection.as_mut().ok_or_else(Error::closed)?;
-        let head = match status {
-            100 => read_continue(connection, wait),
-            _ => read_final_head(connection, wait, "GET"),
-        };
+        let timeout = self.start_timeout;
+        let head = self.watched(|connection, wait| match status {
+            100 => read_continue(connection, Wait { timeout, ..wait }),
+            _ => read_final_head(connection, Wait { timeout, ..wait }, "GET"),
+        });
         let head = match (head, self.repeatable.take()) {
             // A server may close an idle connection at any time, which is not a failure.
             (Err(error), Some(request)) if error.kind == Kind::Disconnected => {
@@ -156,9 +152,11 @@ impl<'a> Channel<'a> {
             100 => (oldest.wait.call, oldest.start_timeout.min(MAX_CONTINUE_WAIT)),
             _ => (oldest.wait.call, oldest.start_timeout),
         };
+        let (session, storage) = (oldest.session, oldest.storage.clone());
+        let watch = &|silence| check_route(session, storage.as_deref(), silence);
         let connections = channels.iter_mut().map(|(channel, _)| channel.connection.as_mut());
         let mut connections: Vec<&mut Connection> = connections.collect::<Option<_>>().ok_or_else(Error::closed)?;
-        Connection::first_with_input(&mut connections, Wait { call, timeout })
+        Connection::first_with_input(&mut connections, Wait { call, timeout, watch })
             .map_err(|error| channels[0].0.blame_for_response(status, error))
     }
 
@@ -193,13 +191,17 @@ impl<'a> Channel<'a> {
     }
 
     fn with_connection<T>(&mut self, transfer: impl FnOnce(&mut Connection, Wait<'_>) -> Result<T>) -> Result<T> {
-        let result = transfer(self.connection.as_mut().ok_or_else(Error::closed)?, self.wait);
-        result.map_err(|error| self.blame(error))
+        self.watched(transfer).map_err(|error| self.blame(error))
+    }
+
+    fn watched<T>(&mut self, transfer: impl FnOnce(&mut Connection, Wait<'_>) -> Result<T>) -> Result<T> {
+        let watch = &|silence| check_route(self.session, self.storage.as_deref(), silence);
+        transfer(self.connection.as_mut().ok_or_else(Error::closed)?, Wait { watch, ..self.wait })
     }
 
     fn blame_for_response(&self, status: u16, error: Error) -> Error {
         match (status, error.kind) {
-            (100, Kind::TimedOut) => self.blame(Error::no_continue(&error)),
+            (100, Kind::TimedOut) if !error.is_avoidable() => self.blame(Error::no_continue(&error)),
             _ => self.blame(error),
         }
     }
@@ -214,6 +216,10 @@ impl<'a> Channel<'a> {
         }
         error.about(&format!("drive {} of node-{}", self.holder.drive, self.holder.node))
     }
+}
+
+fn check_route(session: &Session, storage: Option<&Target>, silence: Duration) -> Result<()> {
+    storage.map_or(Ok(()), |storage| session.check_route(storage, silence))
 }
 
 impl Drop for Channel<'_> {

@@ -33,6 +33,7 @@ pub(crate) struct Target {
     pub(crate) address: Option<Endpoint>,
     /// The cluster that a node must belong to.
     pub(crate) cluster: ClusterIdentity,
+    pub(crate) is_storage: bool,
     pub(crate) in_flight: AtomicUsize,
     pub(crate) requests: Counter,
     /// A connection to it was opened at some time.
@@ -48,6 +49,15 @@ impl Target {
             address: Some(address),
             cluster: cluster.clone(),
             pool,
+            ..Target::default()
+        })
+    }
+
+    pub(super) fn on_storage_network(address: Endpoint, cluster: &ClusterIdentity) -> Arc<Target> {
+        Arc::new(Target {
+            address: Some(address),
+            cluster: cluster.clone(),
+            is_storage: true,
             ..Target::default()
         })
     }
@@ -81,6 +91,20 @@ impl Target {
     /// It gets no requests until a probe has reached it again.
     pub(super) fn doubt(&self) {
         self.is_up.store(false, Ordering::Relaxed);
+    }
+
+    /// Returns whether it needs a probe.
+    pub(crate) fn doubt_unless_answered_within(&self, time: Duration) -> bool {
+        if lock(&self.health).answered_at.is_none_or(|at| blocking::now().since(at) > time) {
+            self.doubt();
+        }
+        !self.is_up()
+    }
+
+    /// Whether its last probe has failed, and not because its node is down.
+    pub(crate) fn is_lost(&self) -> bool {
+        let health = lock(&self.health);
+        health.failures > 0 && !health.was_up
     }
 
     pub(crate) fn record_failure(&self, error: &Error) {

@@ -3,6 +3,7 @@
 use super::*;
 use crate::error::Error;
 use serde_json::json;
+use std::time::Duration;
 
 fn nodes_of(count: usize) -> Nodes {
     let node = |id| json!({"name": format!("node-{id}"), "endpoint": format!("http://10.1.0.{id}:9000"), "storageEndpoint": format!("http://10.2.0.{id}:9000")});
@@ -12,7 +13,9 @@ fn nodes_of(count: usize) -> Nodes {
 }
 
 fn is_storage(target: &Target) -> bool {
-    target.address.as_ref().is_some_and(|address| address.name.starts_with("10.2."))
+    let is_there = target.address.as_ref().is_some_and(|address| address.name.starts_with("10.2."));
+    assert_eq!(target.is_storage, is_there);
+    is_there
 }
 
 /// Runs the probes that are due, and returns how many of them went to the storage network.
@@ -61,6 +64,22 @@ fn a_client_that_loses_the_storage_network_leaves_it_after_one_failed_request() 
     assert_eq!(probe(&nodes, |target| !is_storage(target)), 1);
     assert_eq!(probe(&nodes, |target| !is_storage(target)), 7);
     assert_eq!((holders_on_storage(&nodes, 8), nodes.count_unreachable()), (0, (0, 8)));
+}
+
+#[test]
+fn a_stalled_request_has_lost_its_route_only_if_the_node_answers_at_its_own_address() {
+    for (storage_answers, member_answers) in [(false, true), (false, false), (true, true)] {
+        let nodes = nodes_of(8);
+        while probe(&nodes, |_| true) > 0 {}
+        let stalled = nodes.select(None, &|_| false);
+        assert!(!stalled.doubt_unless_answered_within(Duration::MAX));
+        blocking::sleep(Duration::from_millis(1));
+        assert!(stalled.doubt_unless_answered_within(Duration::ZERO));
+        let answers = |target: &Target| if is_storage(target) { storage_answers } else { member_answers };
+        assert_eq!(probe(&nodes, answers), 1);
+        nodes.start_probes();
+        assert_eq!(stalled.is_lost(), member_answers && !storage_answers);
+    }
 }
 
 #[test]

@@ -127,11 +127,15 @@ impl PeerConnection {
             reason,
             is_theirs: false,
         };
+        let (is_storage, is_open) = (route != self.member_route(), Cell::new(false));
         let attempt = async {
-            let stream = self.open_stream(route, me.tls.as_ref()).await.map_err(failure)?;
+            let stream = self.open_stream(route, me.tls.as_ref(), &is_open).await.map_err(failure)?;
             let mut incoming = Incoming::new(runtime, &stream, MAX_HANDSHAKE_BYTES, MAX_HANDSHAKE_BYTES);
             let linked = initiate(runtime, &stream, &mut incoming, me, secret, self.node).await;
             let peer = linked?;
+            if is_storage {
+                self.probe_new(&stream, &mut incoming, peer.version).await.map_err(failure)?;
+            }
             Ok(Connected {
                 route,
                 stream,
@@ -142,20 +146,26 @@ impl PeerConnection {
         let stop = self.stop.wait();
         match select(pin!(runtime.timeout(HANDSHAKE_TIMEOUT, attempt)), pin!(stop)).await {
             Either::Left((Ok(result), _)) => result,
+            // The certificates of a TLS handshake can fill a packet too, so the probe may not have begun.
+            Either::Left((Err(_), _)) if is_storage && is_open.get() => Err(failure(format!(
+                "{} accepts connections, but large packets got no answer within {HANDSHAKE_TIMEOUT:?}; the MTU may differ along the path",
+                route.address
+            ))),
             Either::Left((Err(_), _)) => Err(failure(format!("no answer from {} within {HANDSHAKE_TIMEOUT:?}", route.address))),
             Either::Right(_) => Err(failure("closed".to_owned())),
         }
     }
 
     /// Opens a connection, over TLS if configured. If TLS is optional and the peer lacks it, falls back to plaintext, but never to replace
-    /// an existing connection.
-    async fn open_stream(&self, route: Route, tls: Option<&PeerTls>) -> Result<Stream, String> {
+    /// an existing connection. Sets `is_open` when TCP has connected.
+    async fn open_stream(&self, route: Route, tls: Option<&PeerTls>, is_open: &Cell<bool>) -> Result<Stream, String> {
         let runtime = &self.shared.runtime;
         let connect = || async {
             let connected = runtime.connect_from(route.source, route.address).await;
             connected.map_err(|error| format!("connecting to {}: {error}", route.address))
         };
         let socket = connect().await?;
+        is_open.set(true);
         let Some(tls) = tls else {
             return Ok(Stream::plain(socket, Bytes::new()));
         };
@@ -203,6 +213,7 @@ impl PeerConnection {
             stream,
             heard: incoming.heard(),
             pinged: Cell::new(None),
+            probe_due: Cell::new(None),
             close_reason: RefCell::default(),
         });
         self.shared.linked_boots.borrow_mut().insert(self.node, peer.boot);

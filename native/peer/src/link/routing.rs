@@ -1,7 +1,8 @@
 //! Chooses the addresses of a connection: those on the storage network if both nodes have one, otherwise the members' own.
 //!
 //! The member's address remains its identity, for which its certificate is verified. A link first connects there, and then moves to the
-//! storage network as it does after a rotation, without losing a request. It moves back if that network stops carrying its requests.
+//! storage network as it does after a rotation, without losing a request, once a probe with large frames has passed. It
+//! moves back if that network stops carrying its requests or its probes.
 
 use super::{Line, PeerConnection};
 use crate::PeerEvent;
@@ -9,7 +10,7 @@ use crate::link::route::{Avoidance, Route};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-/// A network that passes handshakes but drops large frames stalls a link each time it is tried, so the pauses double up to this.
+/// A network that fails again and again stalls a link each time, so the pauses double up to this.
 const MAX_PAUSE: Duration = Duration::from_secs(64);
 
 impl PeerConnection {

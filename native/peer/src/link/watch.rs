@@ -29,6 +29,7 @@ impl PeerConnection {
         if self.is_misrouted() {
             self.reconnect.notify();
         }
+        self.probe_if_due(&line);
         line.outgoing.give_back();
         line.exposed.expire(now);
         let silence = Duration::from_nanos(now.0.saturating_sub(line.heard.get()));
