@@ -61,6 +61,10 @@ impl Body {
         Ok(count)
     }
 
+    pub(crate) fn is_read(&self) -> bool {
+        self.left_bytes == 0 && !self.has_more_chunks
+    }
+
     /// The error for a body that has ended before the bytes that it must have.
     pub(crate) fn too_short(&self) -> Error {
         if self.ends_with_connection {

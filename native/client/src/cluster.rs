@@ -70,6 +70,11 @@ impl Cluster {
     }
 }
 
+/// The ID in the name of a node.
+pub(crate) fn node_id(name: &str) -> Option<u32> {
+    name.strip_prefix("node-")?.parse().ok()
+}
+
 pub(crate) fn description_request() -> Request<'static> {
     Request::for_bucket("GET", "").query("openlake", "")
 }

@@ -25,6 +25,8 @@ pub(crate) const MAX_IDLE: Duration = Duration::from_secs(30);
 /// Runs before each attempt to read or write, with the time since the last progress. Its error ends the wait.
 pub(crate) type Watch<'a> = &'a dyn Fn(Duration) -> Result<()>;
 
+pub(crate) const UNWATCHED: Watch<'static> = &|_| Ok(());
+
 /// When to stop waiting for the server.
 #[derive(Clone, Copy)]
 pub(crate) struct Wait<'a> {
@@ -36,7 +38,7 @@ pub(crate) struct Wait<'a> {
 
 impl<'a> Wait<'a> {
     pub(crate) fn new(call: &'a Call<'a>, timeout: Duration) -> Wait<'a> {
-        let watch = &|_| Ok(());
+        let watch = UNWATCHED;
         Wait { call, timeout, watch }
     }
 
@@ -209,6 +211,15 @@ impl Connection {
     /// Whether it is open, and no bytes have arrived that the next request would take for its response.
     pub(crate) fn is_reusable(&mut self) -> bool {
         self.unread.is_empty() && self.receive_pending() && self.unread.is_empty()
+    }
+
+    /// About how many bytes have arrived and were not read yet. It is 0 only if there are none, and rises while more arrive.
+    pub(crate) fn backlog(&self) -> usize {
+        let in_tls = match &self.wire {
+            Wire::Plain(_) => 0,
+            Wire::Tls(session, stream) => usize::from(!session.wants_read()) + stream.buffer().len(),
+        };
+        self.unread.len() + in_tls + self.wire.stream().unread_bytes()
     }
 
     /// Waits until one of `connections` has received bytes or has ended, and returns the index of the first that has.

@@ -4,6 +4,7 @@
 
 mod channel;
 pub(crate) mod download;
+mod lateness;
 pub(crate) mod upload;
 
 use crate::call::{Call, lock};
@@ -29,6 +30,9 @@ const FAILURE_PAUSE: Duration = Duration::from_secs(10);
 const AVOIDABLE_PAUSE: Duration = Duration::from_secs(2);
 /// After a response that only a proxy would cause.
 const REFUSAL_PAUSE: Duration = Duration::from_secs(60);
+/// Pauses double up to these. Failures that may pass have the shorter one, so that a member is used again soon after it has recovered.
+const MAX_FAILURE_PAUSE: Duration = Duration::from_secs(60);
+const MAX_REFUSAL_PAUSE: Duration = Duration::from_secs(300);
 /// A write needs every node of its set. With more than one unreachable node in so many, most sets of 16 have one.
 const NODES_PER_UNREACHABLE: usize = 32;
 
@@ -184,13 +188,13 @@ fn declined(session: &Session, direction: Direction, began: Instant, error: Erro
     if error.kind == Kind::Cancelled {
         return error;
     }
-    let pause = match error.kind {
-        _ if is_expiring(began) => SLOW_PAUSE,
-        _ if error.is_avoidable() => AVOIDABLE_PAUSE,
-        Kind::Other | Kind::NotFound => REFUSAL_PAUSE,
-        _ => FAILURE_PAUSE,
+    let (first, longest) = match error.kind {
+        _ if error.is_avoidable() => (AVOIDABLE_PAUSE, MAX_FAILURE_PAUSE),
+        _ if is_expiring(began) => (SLOW_PAUSE, SLOW_PAUSE),
+        Kind::Other | Kind::NotFound => (REFUSAL_PAUSE, MAX_REFUSAL_PAUSE),
+        _ => (FAILURE_PAUSE, MAX_FAILURE_PAUSE),
     };
-    session.nodes.holders.pause(direction, pause);
+    session.nodes.holders.pause(direction, first, longest);
     session.counters.retries.add(1);
     note_unavailable(session, &error.to_string());
     Error::new(Kind::Declined, "TransportUnavailable", error.message)

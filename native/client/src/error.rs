@@ -9,6 +9,7 @@ pub type Result<T> = std::result::Result<T, Error>;
 const WRONG_CLUSTER: &str = "WrongCluster";
 const MALFORMED: &str = "MalformedResponse";
 const OUT_OF_RESOURCES: &str = "OutOfResources";
+const LATE: &str = "LateHolder";
 const ROUTE_LOST: &str = "StorageNetworkUnreachable";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -107,9 +108,17 @@ impl Error {
         Error::new(Kind::TimedOut, ROUTE_LOST, message)
     }
 
+    pub(crate) fn late() -> Error {
+        Error::new(Kind::TimedOut, LATE, "it is much slower than the other drives of the transfer")
+    }
+
+    pub(crate) fn is_late(&self) -> bool {
+        self.status == 0 && self.code == LATE
+    }
+
     /// Whether the client knows the cause, and the next transfer is likely to avoid it.
     pub(crate) fn is_avoidable(&self) -> bool {
-        self.status == 0 && self.code == ROUTE_LOST
+        self.status == 0 && self.code == ROUTE_LOST || self.is_late()
     }
 
     pub(crate) fn closed() -> Error {

@@ -1,18 +1,16 @@
 //! The nodes that a client transfers shards with: their addresses, health and idle connections, and the pacing of their responses.
 
 use crate::call::{Call, lock};
-use crate::cluster::{Cluster, ClusterIdentity};
+use crate::cluster::{Cluster, ClusterIdentity, node_id};
 use crate::config::Endpoint;
 use crate::error::Result;
 use crate::pool::Pool;
-use openlake_direct::{Holder, Pacer, Turn};
+use openlake_direct::{Holder, MAX_LATE_HOLDERS, Pacer, Turn};
 use openlake_io::{Instant, blocking};
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::time::Duration;
-
-const MAX_PAUSE: Duration = Duration::from_secs(300);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Direction {
@@ -40,6 +38,8 @@ struct State {
     failed: HashMap<u32, (u32, Instant)>,
     /// The running mean of the time until a response begins.
     latency: Duration,
+    /// Those that the cluster has not been told about.
+    late: Vec<Holder>,
     /// By direction.
     pauses: [Pause; 2],
 }
@@ -72,7 +72,7 @@ pub(crate) struct Paced<'a> {
 
 impl Holders {
     pub(crate) fn update(&self, cluster: &Cluster) {
-        let by_id = |(name, address): &(String, Endpoint)| Some((name.strip_prefix("node-")?.parse().ok()?, address.clone()));
+        let by_id = |(name, address): &(String, Endpoint)| Some((node_id(name)?, address.clone()));
         let addresses = cluster.nodes.iter().filter_map(by_id).collect();
         let mut state = lock(&self.state);
         if (&state.cluster, &state.addresses) != (&cluster.identity, &addresses) {
@@ -114,13 +114,25 @@ impl Holders {
         }
     }
 
+    pub(crate) fn record_late(&self, holder: Holder) {
+        let late = &mut lock(&self.state).late;
+        if late.len() < MAX_LATE_HOLDERS && !late.contains(&holder) {
+            late.push(holder);
+        }
+    }
+
+    /// The value of the header that reports the late holders, each once.
+    pub(crate) fn take_late(&self) -> Option<String> {
+        let late = std::mem::take(&mut lock(&self.state).late);
+        let words: Vec<String> = late.iter().map(Holder::to_string).collect();
+        (!words.is_empty()).then(|| words.join(" "))
+    }
+
     /// The pause doubles with each consecutive failure. Failures of parallel transfers count once.
-    pub(crate) fn pause(&self, direction: Direction, first: Duration) {
+    pub(crate) fn pause(&self, direction: Direction, first: Duration, longest: Duration) {
         let (pause, now) = (&mut lock(&self.state).pauses[direction as usize], blocking::now());
         pause.failures += u32::from(pause.until <= now || pause.failures == 0);
-        pause.until = pause
-            .until
-            .max(now.after(MAX_PAUSE.min(first * (1 << (pause.failures - 1).min(8)))));
+        pause.until = pause.until.max(now.after(longest.min(first * (1 << (pause.failures - 1).min(8)))));
     }
 
     pub(crate) fn is_paused(&self, direction: Direction) -> bool {

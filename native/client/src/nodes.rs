@@ -9,7 +9,7 @@ mod target;
 mod tests;
 
 use crate::call::lock;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, node_id};
 use crate::config::Endpoint;
 use crate::holders::Holders;
 use crate::stats::NodeStats;
@@ -76,12 +76,14 @@ pub(crate) struct Nodes {
     other_storage: Mutex<HashMap<Endpoint, Arc<Target>>>,
     /// All members, including those outside the subset. Requests never lock it, so a forked child hardly ever inherits it locked.
     listed: Mutex<Cluster>,
+    /// The IDs of the nodes that the last response has named as slow.
+    slow: Mutex<Vec<u32>>,
     turn: AtomicUsize,
 }
 
 impl Nodes {
-    /// The healthy node with the fewest requests in flight, other than `avoided`. Without one: the configured endpoint or a node that once
-    /// worked, whichever failed longest ago.
+    /// The healthy node with the fewest requests in flight, other than `avoided`, and slow only if all are. Without one: the configured
+    /// endpoint or a node that once worked, whichever failed longest ago.
     pub(crate) fn select(&self, avoided: Option<&Arc<Target>>, is_last_resort: &dyn Fn(&Target) -> bool) -> Arc<Target> {
         let nodes = lock(&self.nodes);
         let is_avoided = |target: &Arc<Target>| avoided.is_some_and(|avoided| Arc::ptr_eq(avoided, target));
@@ -91,17 +93,24 @@ impl Nodes {
         let first = self.turn.fetch_add(1, Ordering::Relaxed) % nodes.len().max(1);
         let in_turn = nodes[first..].iter().chain(&nodes[..first]);
         let others = in_turn.filter(|node| node.target().is_up() && !avoided.is_some_and(|avoided| node.has(avoided)));
+        let slow = lock(&self.slow).clone();
+        let is_slow = |node: &Node| slow.iter().any(|id| node_id(&node.name) == Some(*id));
         let healthy = others.map(|node| match avoids_storage && node.member.is_up() {
-            true => &node.member,
-            false => node.target(),
+            true => (is_slow(node), &node.member),
+            false => (is_slow(node), node.target()),
         });
-        let rank = |target: &&Arc<Target>| (is_last_resort(target), target.in_flight.load(Ordering::Relaxed));
-        let selected = healthy.min_by_key(rank).or_else(|| {
+        let best = healthy.min_by_key(|(is_slow, target)| (*is_slow, is_last_resort(target), target.in_flight.load(Ordering::Relaxed)));
+        let selected = best.map(|(_, target)| target).or_else(|| {
             let once_up = nodes.iter().flat_map(Node::targets).filter(|target| lock(&target.health).was_up);
             let candidates = std::iter::once(&self.endpoint).chain(once_up);
             candidates.min_by_key(|target| (is_avoided(target), lock(&target.health).failed_at.map(|at| at.0)))
         });
         Arc::clone(selected.unwrap_or(&self.endpoint))
+    }
+
+    /// `ids` are separated by spaces. Only the cluster decides that a node is slow.
+    pub(crate) fn set_slow(&self, ids: &str) {
+        *lock(&self.slow) = ids.split(' ').filter_map(|id| id.parse().ok()).collect();
     }
 
     /// Replaces the list of nodes. Addresses that stay, in the same cluster, keep their health and connections.

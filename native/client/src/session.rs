@@ -16,6 +16,7 @@ use crate::stats::Counters;
 use crate::transports::Transports;
 use openlake_codec::Head;
 use openlake_codec::sign::Signer;
+use openlake_direct::{LATE_HEADER, SLOW_NODES_HEADER};
 use openlake_io::{Instant, blocking};
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -197,7 +198,8 @@ impl Session {
     pub(crate) fn send_permitted<T>(&self, wait: Wait<'_>, target: &Target, request: &Request<'_>, read: Reader<'_, T>) -> Result<T> {
         let region = self.region_of(request.bucket);
         let (server, is_virtual) = self.config.server_of(request.bucket, &region);
-        let head = self.encode(request, &server.host(), is_virtual, region);
+        let reporting = self.nodes.holders.take_late().map(|late| request.clone().header(LATE_HEADER, late));
+        let head = self.encode(reporting.as_ref().unwrap_or(request), &server.host(), is_virtual, region);
         self.counters.requests.add(1);
         target.requests.add(1);
         target.in_flight.fetch_add(1, Ordering::Relaxed);
@@ -227,6 +229,7 @@ impl Session {
         if response.head.status >= 300 {
             return Err(response.error(request.method));
         }
+        self.nodes.set_slow(response.head.get(SLOW_NODES_HEADER).unwrap_or_default());
         let expects_id = self.has_seen_request_id.load(Ordering::Relaxed);
         if !expects_id && response.head.get(REQUEST_ID_HEADER).is_some() {
             self.has_seen_request_id.store(true, Ordering::Relaxed);

@@ -33,6 +33,11 @@ pub const SHARD_MAP_HEADER: &str = "x-openlake-shard-map";
 pub const ETAG_HEADER: &str = "x-openlake-etag";
 /// On a GET: the response to a longer read has only [`LENGTH_HEADER`], and an empty body.
 pub const MAX_LENGTH_HEADER: &str = "x-openlake-max-length";
+/// On any signed request: `NODE:DRIVE ...`, the holders that were late since the client's last request. At most [`MAX_LATE_HOLDERS`] count.
+pub const LATE_HEADER: &str = "x-openlake-late";
+pub const MAX_LATE_HOLDERS: usize = 8;
+/// On a successful response to a signed request, while there are any: the IDs of the nodes that are slow, separated by spaces.
+pub const SLOW_NODES_HEADER: &str = "x-openlake-slow-nodes";
 
 /// The path of all requests to holders.
 pub const SHARD_PATH: &str = "/-/shard";

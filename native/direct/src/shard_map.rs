@@ -16,6 +16,21 @@ pub struct Holder {
     pub drive: u32,
 }
 
+impl Holder {
+    /// `NODE:DRIVE`.
+    pub fn parse(word: &str) -> Option<Holder> {
+        let (node, drive) = word.split_once(':')?;
+        let (node, drive) = (node.parse().ok()?, drive.parse().ok()?);
+        Some(Holder { node, drive })
+    }
+}
+
+impl fmt::Display for Holder {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "{}:{}", self.node, self.drive)
+    }
+}
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ShardMap {
     /// Opaque to clients.
@@ -34,13 +49,7 @@ impl ShardMap {
         let (data, parity, block_shift) = (small()?, small()?, small()?);
         let mut large = || words.next()?.parse::<u64>().ok().filter(|number| *number <= u64::MAX / 4);
         let (payload, first, length) = (large()?, large()?, large()?);
-        let holder = |word: &str| match word.split_once(':') {
-            Some((node, drive)) => Some(Some(Holder {
-                node: node.parse().ok()?,
-                drive: drive.parse().ok()?,
-            })),
-            None => (word == "-").then_some(None),
-        };
+        let holder = |word: &str| if word == "-" { Some(None) } else { Holder::parse(word).map(Some) };
         let holders: Vec<Option<Holder>> = words.map(holder).collect::<Option<_>>()?;
         let geometry = Geometry::new(data, parity, block_shift, payload);
         let is_valid = holders.len() == geometry.slots()
@@ -73,7 +82,7 @@ impl fmt::Display for ShardMap {
         let (grant, first, length) = (&self.grant, self.span.bytes.start, self.span.length());
         write!(out, "{grant} {data} {parity} {block_shift} {payload} {first} {length}")?;
         self.holders.iter().try_for_each(|holder| match holder {
-            Some(Holder { node, drive }) => write!(out, " {node}:{drive}"),
+            Some(holder) => write!(out, " {holder}"),
             None => out.write_str(" -"),
         })
     }

@@ -26,36 +26,41 @@ HOLD_SECONDS = 30
 
 
 class Relay(socketserver.ThreadingTCPServer):
-    """Stands in front of one node. `inspect` gets what a client sends and the last request for blocks on its connection, and may block."""
+    """Stands in front of one node. `inspect` gets what a client sends and the last request for blocks on its connection, and may block.
+
+    The node's responses pass through `reply`, with its address. That returns the parts in which they are sent on.
+    """
 
     daemon_threads = True
 
-    def __init__(self, address, inspect):
+    def __init__(self, address, inspect, reply):
         super().__init__(("127.0.0.1", 0), Relayed)
-        self.node, self.inspect = urlsplit(f"//{address}"), inspect
+        self.node, self.inspect, self.reply = urlsplit(f"//{address}"), inspect, reply
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
 
 class Relayed(socketserver.BaseRequestHandler):
+    blocks = None
+
     def handle(self):
         with socket.create_connection((self.server.node.hostname, self.server.node.port)) as node, contextlib.suppress(OSError):
             threading.Thread(target=self.return_responses, args=(node,), daemon=True).start()
-            blocks = None
             while data := self.request.recv(MIB):
                 if found := BLOCKS.match(data):
-                    blocks = (int(found[1]), int(found[2]))
-                self.server.inspect(data, blocks)
+                    self.blocks = (int(found[1]), int(found[2]))
+                self.server.inspect(data, self.blocks)
                 node.sendall(data)
             node.shutdown(socket.SHUT_RDWR)
 
     def return_responses(self, node):
         with contextlib.suppress(OSError):
             while data := node.recv(MIB):
-                self.request.sendall(data)
+                for part in self.server.reply(self.server.node.netloc, data):
+                    self.request.sendall(part)
 
 
 @contextlib.contextmanager
-def inspected(cluster, url, inspect, **options):
+def inspected(cluster, url, inspect, reply=lambda address, data: [data], **options):
     """A client that reaches every node through a relay."""
     with contextlib.ExitStack() as stack:
         proxy = stack.enter_context(Proxy(cluster.env["AWS_ENDPOINT_URL"], "openlake"))
@@ -63,7 +68,7 @@ def inspected(cluster, url, inspect, **options):
         with connected(url) as client:
             nodes = client.stats()["nodes"]
         for name, node in nodes.items():
-            relay = stack.enter_context(Relay(node["address"], inspect))
+            relay = stack.enter_context(Relay(node["address"], inspect, reply))
             stack.callback(relay.shutdown)
             proxy.nodes.append({"name": name, "endpoint": f"http://127.0.0.1:{relay.server_address[1]}"})
         yield stack.enter_context(connected(url, endpoint_url=proxy.url, **options))

@@ -1,8 +1,9 @@
 //! A connection to the holder of one shard, with at most one request in flight.
 
+use super::lateness::{Backlog, COMPLETE};
 use crate::body::Body;
 use crate::call::Call;
-use crate::connection::{Connection, Wait};
+use crate::connection::{Connection, UNWATCHED, Wait, Watch};
 use crate::error::{Error, Kind, Result};
 use crate::nodes::Target;
 use crate::pool::{Pool, Reuse};
@@ -14,6 +15,11 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
+/// The least time for which a holder may be late. By default it allows for a retransmission timeout of TCP.
+pub(super) fn grace(session: &Session) -> Duration {
+    session.config.timeout / 120
+}
+
 /// Dropping it aborts its connection, unless [`Channel::release`] has returned that to the pool.
 pub(super) struct Channel<'a> {
     session: &'a Session,
@@ -22,7 +28,7 @@ pub(super) struct Channel<'a> {
     /// The timeout for connecting, and for the head of a response.
     start_timeout: Duration,
     pub(super) shard: usize,
-    holder: Holder,
+    pub(super) holder: Holder,
     /// `None`: the member's own address is used.
     storage: Option<Arc<Target>>,
     pool: Arc<Pool>,
@@ -58,7 +64,7 @@ impl<'a> Channel<'a> {
 
     /// Shortens the wait for a holder that another can replace.
     pub(super) fn expect_start_within(&mut self, timeout: Duration) {
-        self.start_timeout = timeout.clamp(self.wait.timeout / 20, self.wait.timeout);
+        self.start_timeout = timeout.max(grace(self.session)).min(self.wait.timeout);
     }
 
     /// Sends the head of a request. With `length` it is a PUT, whose body must wait for 100 Continue.
@@ -98,7 +104,7 @@ impl<'a> Channel<'a> {
     fn send_on_new_connection(&mut self, head: &str) -> Result<()> {
         // Only a node of the cluster can serve a grant, so a read needs no check. A write must not send its bytes to another server.
         self.connect(!head.starts_with("GET"))?;
-        self.with_connection(|connection, wait| connection.send(wait, head.as_bytes(), &[]))
+        self.with_connection(UNWATCHED, |connection, wait| connection.send(wait, head.as_bytes(), &[]))
     }
 
     fn connect(&mut self, checks_cluster: bool) -> Result<()> {
@@ -118,9 +124,9 @@ impl<'a> Channel<'a> {
     }
 
     /// The head of the next response, if it has this status.
-    pub(super) fn response(&mut self, status: u16) -> Result<Head> {
+    pub(super) fn response(&mut self, status: u16, watch: Watch<'_>) -> Result<Head> {
         let timeout = self.start_timeout;
-        let head = self.watched(|connection, wait| match status {
+        let head = self.watched(watch, |connection, wait| match status {
             100 => read_continue(connection, Wait { timeout, ..wait }),
             _ => read_final_head(connection, Wait { timeout, ..wait }, "GET"),
         });
@@ -128,7 +134,7 @@ impl<'a> Channel<'a> {
             // A server may close an idle connection at any time, which is not a failure.
             (Err(error), Some(request)) if error.kind == Kind::Disconnected => {
                 self.send_on_new_connection(&request)?;
-                return self.response(status);
+                return self.response(status, watch);
             }
             (head, _) => head.map_err(|error| self.blame_for_response(status, error))?,
         };
@@ -136,7 +142,7 @@ impl<'a> Channel<'a> {
             self.body = (!head.is_interim()).then(|| Body::new(&head));
             return Ok(head);
         }
-        let refusal = self.with_connection(|connection, wait| Ok(Response::new(head, connection, wait).error("GET")))?;
+        let refusal = self.with_connection(UNWATCHED, |connection, wait| Ok(Response::new(head, connection, wait).error("GET")))?;
         // A refused grant ends the transfer, unless the address has passed to another cluster: then only this holder has failed.
         if refusal.kind == Kind::Denied {
             self.connect(true)?;
@@ -146,28 +152,28 @@ impl<'a> Channel<'a> {
 
     /// The index of the first channel whose response has begun. Each comes with the status that it expects, and the first has waited
     /// longest.
-    pub(super) fn first_to_respond(channels: &mut [(&mut Channel<'_>, u16)]) -> Result<usize> {
+    pub(super) fn first_to_respond(channels: &mut [(&mut Channel<'_>, u16)], watch: Watch<'_>) -> Result<usize> {
         let (oldest, status) = (&channels[0].0, channels[0].1);
         let (call, timeout) = match status {
             100 => (oldest.wait.call, oldest.start_timeout.min(MAX_CONTINUE_WAIT)),
             _ => (oldest.wait.call, oldest.start_timeout),
         };
         let (session, storage) = (oldest.session, oldest.storage.clone());
-        let watch = &|silence| check_route(session, storage.as_deref(), silence);
+        let watch = &|silence| check_route(session, storage.as_deref(), silence).and_then(|()| watch(silence));
         let connections = channels.iter_mut().map(|(channel, _)| channel.connection.as_mut());
         let mut connections: Vec<&mut Connection> = connections.collect::<Option<_>>().ok_or_else(Error::closed)?;
         Connection::first_with_input(&mut connections, Wait { call, timeout, watch })
             .map_err(|error| channels[0].0.blame_for_response(status, error))
     }
 
-    pub(super) fn send(&mut self, slices: &[&[u8]]) -> Result<()> {
-        self.with_connection(|connection, wait| connection.send(wait, &[], slices))
+    pub(super) fn send(&mut self, slices: &[&[u8]], watch: Watch<'_>) -> Result<()> {
+        self.with_connection(watch, |connection, wait| connection.send(wait, &[], slices))
     }
 
     /// Fills `target` from the body of the response.
-    pub(super) fn fill(&mut self, mut target: &mut [u8]) -> Result<()> {
+    pub(super) fn fill(&mut self, mut target: &mut [u8], watch: Watch<'_>) -> Result<()> {
         let mut body = self.body.take().ok_or_else(Error::closed)?;
-        self.with_connection(|connection, wait| {
+        self.with_connection(watch, |connection, wait| {
             while !target.is_empty() {
                 match body.read(connection, wait, target)? {
                     0 => return Err(body.too_short()),
@@ -180,6 +186,13 @@ impl<'a> Channel<'a> {
         Ok(())
     }
 
+    pub(super) fn backlog(&self) -> Backlog {
+        match &self.body {
+            Some(body) if body.is_read() => COMPLETE,
+            _ => self.connection.as_ref().map_or(0, Connection::backlog),
+        }
+    }
+
     /// The response was read to its end.
     pub(super) fn release(mut self) {
         self.finish_response();
@@ -190,18 +203,19 @@ impl<'a> Channel<'a> {
         }
     }
 
-    fn with_connection<T>(&mut self, transfer: impl FnOnce(&mut Connection, Wait<'_>) -> Result<T>) -> Result<T> {
-        self.watched(transfer).map_err(|error| self.blame(error))
+    fn with_connection<T>(&mut self, watch: Watch<'_>, transfer: impl FnOnce(&mut Connection, Wait<'_>) -> Result<T>) -> Result<T> {
+        self.watched(watch, transfer).map_err(|error| self.blame(error))
     }
 
-    fn watched<T>(&mut self, transfer: impl FnOnce(&mut Connection, Wait<'_>) -> Result<T>) -> Result<T> {
-        let watch = &|silence| check_route(self.session, self.storage.as_deref(), silence);
+    fn watched<T>(&mut self, watch: Watch<'_>, transfer: impl FnOnce(&mut Connection, Wait<'_>) -> Result<T>) -> Result<T> {
+        let watch = &|silence| check_route(self.session, self.storage.as_deref(), silence).and_then(|()| watch(silence));
         transfer(self.connection.as_mut().ok_or_else(Error::closed)?, Wait { watch, ..self.wait })
     }
 
     fn blame_for_response(&self, status: u16, error: Error) -> Error {
         match (status, error.kind) {
-            (100, Kind::TimedOut) if !error.is_avoidable() => self.blame(Error::no_continue(&error)),
+            (100, _) if error.is_avoidable() => self.blame(error.about("no 100 Continue")),
+            (100, Kind::TimedOut) => self.blame(Error::no_continue(&error)),
             _ => self.blame(error),
         }
     }
@@ -212,7 +226,9 @@ impl<'a> Channel<'a> {
         }
         if error.is_node_failure() || error.is_gateway_failure() {
             self.session.nodes.holders.record_failure(self.holder);
-            self.storage.iter().for_each(|storage| storage.record_failure(&error));
+            // A late holder says nothing about the network.
+            let storage = self.storage.iter().filter(|_| !error.is_late());
+            storage.for_each(|storage| storage.record_failure(&error));
         }
         error.about(&format!("drive {} of node-{}", self.holder.drive, self.holder.node))
     }

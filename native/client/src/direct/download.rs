@@ -1,8 +1,10 @@
-//! Reads the bytes that shard maps stand for from their holders, stripe by stripe. A holder that fails is replaced by another one.
+//! Reads the bytes that shard maps stand for from their holders, stripe by stripe. A holder that fails or is late is replaced.
 
-use super::channel::Channel;
+use super::channel::{Channel, grace};
+use super::lateness::{Activity, Lateness};
 use super::{declined, note_if_unusable, permit};
 use crate::call::Call;
+use crate::connection::Watch;
 use crate::descriptors::{Permit, Purpose};
 use crate::error::{Error, Kind, Result};
 use crate::holders::{Direction, Paced};
@@ -21,12 +23,15 @@ const REQUEST_BYTES: u64 = 3 << 20;
 /// A holder that another can replace is late after this multiple of the usual latency.
 const LATE_FACTOR: u32 = 8;
 
+/// A channel, and the CRCs of the blocks that are still to come.
+type Source<'a> = (Channel<'a>, VecDeque<u64>);
+
 /// The responses of the holders for some stripes.
 struct Round<'a> {
     stripes: Range<u64>,
     shards: ShardMask,
-    /// With the CRCs of the blocks that are still to come.
-    channels: Vec<(Channel<'a>, VecDeque<u64>)>,
+    channels: Vec<Source<'a>>,
+    lateness: Lateness<'a>,
     paced: Paced<'a>,
     /// How long it has waited for the heads, and until when.
     latency: Duration,
@@ -154,20 +159,18 @@ impl<'a> DirectBody<'a> {
         };
         let (map, rest) = (&self.maps[0], self.next_stripe..round.stripes.end);
         let checksum = self.decoder.stripe((&map.span, rest.start), round.shards, target, |shard, block| {
-            let found = round.channels.iter_mut().find(|(channel, _)| channel.shard == shard);
-            let (channel, checksums) = found.expect("each shard with bytes was requested");
-            // A holder that is short of memory sends only the first blocks of a request.
-            if checksums.is_empty() {
-                let requested = channel.request(map, &rest, None);
-                *checksums = requested
-                    .and_then(|()| checksums_of(channel, map, &rest))
-                    .map_err(|error| (Some(shard), error))?;
-            }
-            channel.fill(block).map_err(|error| (Some(shard), error))?;
-            checksums
-                .pop_front()
-                .filter(|checksum| *checksum == crc64(block))
-                .ok_or_else(|| (Some(shard), Error::corrupt()))
+            let found = round.channels.iter().position(|(channel, _)| channel.shard == shard);
+            let index = found.expect("each shard with bytes was requested");
+            receive(&mut round.channels, index, &round.lateness, |(channel, checksums), watch| {
+                // A holder that is short of memory sends only the first blocks of a request.
+                if checksums.is_empty() {
+                    channel.request(map, &rest, None)?;
+                    *checksums = checksums_of(channel, map, &rest, watch)?;
+                }
+                channel.fill(block, watch)?;
+                let checksum = checksums.pop_front().filter(|checksum| *checksum == crc64(block));
+                checksum.ok_or_else(Error::corrupt)
+            })
         })?;
         self.round = Some(round);
         Ok(checksum)
@@ -213,9 +216,13 @@ impl<'a> DirectBody<'a> {
             channels.push((channel, VecDeque::new()));
         }
         let requested_at = blocking::now();
-        let heads = channels.iter_mut().try_for_each(|(channel, checksums)| {
-            *checksums = checksums_of(channel, map, &stripes).map_err(|error| (Some(channel.shard), error))?;
-            Ok(())
+        // Where this client has no spare, a node that relays the range can still use one.
+        let grace = (map.holders.iter().flatten().count() > span.geometry.data()).then(|| grace(session));
+        let lateness = Lateness::new(holders, channels.iter().map(|(channel, _)| channel.holder), grace);
+        let heads = (0..channels.len()).try_for_each(|index| {
+            receive(&mut channels, index, &lateness, |(channel, checksums), watch| {
+                checksums_of(channel, map, &stripes, watch).map(|received| *checksums = received)
+            })
         });
         let answered_at = blocking::now();
         holders.record_latency(answered_at.since(requested_at));
@@ -223,6 +230,7 @@ impl<'a> DirectBody<'a> {
             stripes,
             shards,
             channels,
+            lateness,
             paced,
             latency: answered_at.since(began),
             answered_at,
@@ -231,9 +239,23 @@ impl<'a> DirectBody<'a> {
     }
 }
 
+/// Lets `read` wait for one of the sources, while that is compared with the others.
+fn receive<'a, T>(
+    sources: &mut [Source<'a>],
+    index: usize,
+    lateness: &Lateness<'_>,
+    read: impl FnOnce(&mut Source<'a>, Watch<'_>) -> Result<T>,
+) -> std::result::Result<T, Failure> {
+    let (before, rest) = sources.split_at_mut(index);
+    let (source, after) = rest.split_first_mut().expect("the index is that of a source");
+    let others = || before.iter().chain(&*after).map(|(channel, _)| channel.backlog()).collect();
+    let watch = lateness.watch(source.0.holder, Activity::Receiving, others);
+    read(source, &watch).map_err(|error| (Some(source.0.shard), error))
+}
+
 /// Reads the head of a response that must have the first blocks of these stripes, and at least one.
-fn checksums_of(channel: &mut Channel<'_>, map: &ShardMap, stripes: &Range<u64>) -> Result<VecDeque<u64>> {
-    let head = channel.response(200)?;
+fn checksums_of(channel: &mut Channel<'_>, map: &ShardMap, stripes: &Range<u64>, watch: Watch<'_>) -> Result<VecDeque<u64>> {
+    let head = channel.response(200, watch)?;
     let digits = head.get(CHECKSUMS_HEADER).unwrap_or_default().as_bytes().chunks(16);
     let lengths = stripes.clone().map(|index| map.span.in_block(channel.shard, index).len() as u64);
     let lengths: Vec<u64> = lengths.filter(|length| *length > 0).collect();

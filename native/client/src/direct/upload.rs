@@ -1,8 +1,10 @@
 //! Uploads a part as shards, if the node answers its offer with a shard map, and otherwise as a body.
 
-use super::channel::Channel;
+use super::channel::{Channel, grace};
+use super::lateness::{Activity, Backlog, COMPLETE, Lateness};
 use super::{declined, note_if_unusable, note_relayed, permit};
 use crate::call::Call;
+use crate::connection::UNWATCHED;
 use crate::descriptors::{Permit, Purpose};
 use crate::error::{Error, Kind, Result};
 use crate::holders::Direction;
@@ -83,13 +85,19 @@ fn send_shards<'a>(session: &'a Session, call: &Call<'_>, map: &ShardMap, slices
     let open = |shard| Channel::new(session, call, map, shard).map(ShardUpload::new);
     let mut shards: Vec<ShardUpload<'_>> = (0..geometry.slots()).map(open).collect::<Result<_>>()?;
     let (mut encoder, count) = (Encoder::new(geometry), (REQUEST_BYTES / geometry.block()).max(1));
+    let involved = shards.iter().map(|shard| shard.channel.holder);
+    let lateness = Lateness::new(&session.nodes.holders, involved, Some(grace(session)));
     for first in (0..geometry.stripes()).step_by(count as usize) {
         let stripes = first..geometry.stripes().min(first + count);
-        send_stripes(map, &stripes, &mut shards, &encoder.encode(slices, stripes.clone()))?;
+        send_stripes(map, &stripes, &mut shards, &encoder.encode(slices, stripes.clone()), &lateness)?;
     }
-    for mut shard in shards.into_iter().filter(|shard| shard.stage == Stage::Staging) {
-        shard.channel.response(200)?;
-        shard.channel.release();
+    shards.retain(|shard| shard.stage == Stage::Staging);
+    let count = shards.len();
+    while !shards.is_empty() {
+        let mut channel = shards.remove(0).channel;
+        let others = || backlogs(shards.iter(), COMPLETE, count - 1);
+        channel.response(200, &lateness.watch(channel.holder, Activity::Receiving, others))?;
+        channel.release();
     }
     // Another part can be sent while this one is committed.
     connections.shrink_to(1);
@@ -128,14 +136,27 @@ impl<'a> ShardUpload<'a> {
     }
 }
 
+/// The backlogs of holders that are `staging`, filled up to `count` with that of the `rest`.
+fn backlogs<'s, 'a: 's>(staging: impl Iterator<Item = &'s ShardUpload<'a>>, rest: Backlog, count: usize) -> Vec<Backlog> {
+    let known = staging.map(|shard| shard.channel.backlog());
+    known.chain(std::iter::repeat(rest)).take(count).collect()
+}
+
 /// Sends each holder its `blocks` of `stripes`, and leaves it staging them.
 ///
 /// The holders are served in the order of their responses. One that has answered 100 Continue has reserved memory, so uploads that left
 /// it waiting until another answers could deadlock.
-fn send_stripes(map: &ShardMap, stripes: &Range<u64>, shards: &mut [ShardUpload<'_>], blocks: &[Vec<&[u8]>]) -> Result<()> {
-    let mut left = shards
-        .iter_mut()
-        .filter(|shard| map.span.shard_bytes(shard.channel.shard, stripes.clone()) > 0);
+fn send_stripes(
+    map: &ShardMap,
+    stripes: &Range<u64>,
+    shards: &mut [ShardUpload<'_>],
+    blocks: &[Vec<&[u8]>],
+    lateness: &Lateness<'_>,
+) -> Result<()> {
+    let has_bytes = |shard: &&mut ShardUpload<'_>| map.span.shard_bytes(shard.channel.shard, stripes.clone()) > 0;
+    let mut left = shards.iter_mut().filter(has_bytes).collect::<Vec<_>>().into_iter();
+    let count = left.len();
+    let mut sent: Vec<&mut ShardUpload<'_>> = Vec::with_capacity(count);
     let mut window: Vec<&mut ShardUpload<'_>> = Vec::with_capacity(WINDOW_HOLDERS);
     loop {
         for shard in left.by_ref().take(WINDOW_HOLDERS - window.len()) {
@@ -147,16 +168,22 @@ fn send_stripes(map: &ShardMap, stripes: &Range<u64>, shards: &mut [ShardUpload<
         if window.is_empty() {
             return Ok(());
         }
-        let index = Channel::first_to_respond(&mut window.iter_mut().map(|shard| shard.awaited()).collect::<Vec<_>>())?;
+        // Only a holder that has staged these stripes shows that they can be sent faster.
+        let watch = |holder, activity| lateness.watch(holder, activity, || backlogs(sent.iter().map(|shard| &**shard), 0, count - 1));
+        let oldest = window[0].channel.holder;
+        let mut awaited: Vec<_> = window.iter_mut().map(|shard| shard.awaited()).collect();
+        let index = Channel::first_to_respond(&mut awaited, &watch(oldest, Activity::Receiving))?;
         let shard = window.remove(index);
         if shard.stage == Stage::Staging {
-            shard.channel.response(200)?;
+            shard.channel.response(200, UNWATCHED)?;
             shard.ask(map, stripes)?;
             window.push(shard);
         } else {
-            shard.channel.response(100)?;
-            shard.channel.send(&blocks[shard.channel.shard])?;
+            shard.channel.response(100, UNWATCHED)?;
+            let channel = &mut shard.channel;
+            channel.send(&blocks[channel.shard], &watch(channel.holder, Activity::Sending))?;
             shard.stage = Stage::Staging;
+            sent.push(shard);
         }
     }
 }

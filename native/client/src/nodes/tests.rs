@@ -1,4 +1,4 @@
-//! The choice between a node's own address and its address on the storage network.
+//! The choice among nodes, and between a node's own address and its address on the storage network.
 
 use super::*;
 use crate::error::Error;
@@ -94,6 +94,26 @@ fn a_storage_address_that_accepts_connections_is_not_used_before_it_answers() {
     assert_eq!(holders_on_storage(&nodes, 3), 0);
     let selected = nodes.select(None, &|_| false);
     assert!(selected.address.is_some() && !is_storage(&selected));
+}
+
+#[test]
+fn a_slow_node_is_selected_only_if_all_others_are_slow_or_avoided() {
+    let nodes = nodes_of(3);
+    while probe(&nodes, |_| true) > 0 {}
+    let selected = |avoided: Option<&Arc<Target>>| {
+        let name = |_| nodes.select(avoided, &|_| false).address.clone().unwrap().name;
+        (0..6).map(name).collect::<std::collections::BTreeSet<_>>()
+    };
+    nodes.set_slow("0 2 x 17");
+    assert_eq!(Vec::from_iter(selected(None)), ["10.2.0.1"]);
+    assert_eq!(
+        Vec::from_iter(selected(Some(&nodes.select(None, &|_| false)))),
+        ["10.2.0.0", "10.2.0.2"]
+    );
+    for ids in ["0 1 2", ""] {
+        nodes.set_slow(ids);
+        assert_eq!(selected(None).len(), 3);
+    }
 }
 
 #[test]

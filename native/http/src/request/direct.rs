@@ -5,7 +5,7 @@ use crate::errors::Failure;
 use crate::objects::Objects;
 use crate::request::Request;
 use crate::transport::stream::Client;
-use openlake_direct::{DIRECT_HEADER, ETAG_HEADER, MAX_LENGTH_HEADER};
+use openlake_direct::{DIRECT_HEADER, ETAG_HEADER, Holder, LATE_HEADER, MAX_LATE_HOLDERS, MAX_LENGTH_HEADER};
 use openlake_object::{Bearer, Purpose};
 
 impl Request<'_> {
@@ -20,6 +20,12 @@ impl Request<'_> {
     /// Whether the client can transfer shards itself.
     pub(crate) fn offers_direct(&self) -> bool {
         self.signed_header(DIRECT_HEADER) == Some("1")
+    }
+
+    /// The holders that the client has found late. It is only a hint, so a malformed entry is ignored.
+    pub(crate) fn late_holders(&self) -> impl Iterator<Item = Holder> {
+        let words = self.signed_header(LATE_HEADER).into_iter().flat_map(|text| text.split(' '));
+        words.take(MAX_LATE_HOLDERS).filter_map(Holder::parse)
     }
 
     /// How a read opens its object.

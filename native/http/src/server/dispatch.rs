@@ -3,6 +3,7 @@
 use crate::access::authorize::{authorize, authorize_for_control, hide_missing_key};
 use crate::access::identify::{identify, note_use};
 use crate::auth::credential::is_query;
+use crate::direct::slow_members::{exchange_slow_members, with_slow_nodes};
 use crate::errors::Failure;
 use crate::message::head::Head;
 use crate::message::reply::Reply;
@@ -109,6 +110,7 @@ async fn operate_signed<'r, O: Objects>(
     {
         return (RequestKind::Refused, Err(request.describe(failure.in_s3_words())));
     }
+    let slow_nodes = exchange_slow_members(&state.objects, &request);
     let limit = settings.tables.limits.object_bytes;
     let outcome = match operation {
         Operation::GetObject { .. } | Operation::PutObject | Operation::UploadPart { .. } if request.fields.get(RDMA_TOKEN).is_some() => {
@@ -125,7 +127,7 @@ async fn operate_signed<'r, O: Objects>(
             let received = Box::pin(get_objects(state, request, input, head.accepts_chunks)).await;
             let outcome = received.map(|(reply, accepted)| {
                 *batch = Some(accepted);
-                reply
+                with_slow_nodes(reply, &slow_nodes)
             });
             return (kind_of(operation), outcome);
         }
@@ -134,7 +136,7 @@ async fn operate_signed<'r, O: Objects>(
     };
     let outcome = match outcome {
         Err(failure) => Err(hide_missing_key(state, &request, failure).await),
-        outcome => outcome,
+        Ok(reply) => Ok(with_slow_nodes(reply, &slow_nodes)),
     };
     (kind_of(operation), outcome.map_err(|failure| request.describe(failure)))
 }
