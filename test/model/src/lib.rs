@@ -29,6 +29,7 @@ pub mod linked_order;
 pub mod linked_trust;
 pub mod lost_set;
 pub mod object_versioning;
+pub mod overwritten_read;
 pub mod prepared;
 pub mod reachable;
 pub mod reading;
