@@ -13,6 +13,7 @@ pub(crate) mod payload_reader;
 pub(crate) mod rdma;
 pub(crate) mod reconstruct;
 pub(crate) mod resolve;
+pub(crate) mod restarts;
 pub(crate) mod retry;
 pub(crate) mod route;
 pub(crate) mod slices;

@@ -5,7 +5,7 @@ use futures_util::future::{LocalBoxFuture, ready};
 use openlake_drive::{Answer, Ballot, Request, Route};
 use openlake_io::Runtime;
 use openlake_object::{Slots, TouchedListener};
-use openlake_peer::{CallError, ClusterLayout, Fence, Mesh, NodeAnswer, NodeRequest, SlotId};
+use openlake_peer::{CallError, ClusterLayout, Fence, Grant, Mesh, NodeAnswer, NodeRequest, SlotId, Urgency};
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -55,6 +55,7 @@ pub struct Interceptor {
     rules: RefCell<Vec<Rc<Rule>>>,
     stale_layouts: RefCell<BTreeMap<u32, Arc<ClusterLayout>>>,
     unreached_nodes: RefCell<Vec<u32>>,
+    grant_delay: Cell<Option<Duration>>,
 }
 
 impl Interceptor {
@@ -75,6 +76,10 @@ impl Interceptor {
     /// Requests to these nodes, as opposed to their drives, are lost from now on.
     pub fn set_unreached_nodes(&self, nodes: &[u32]) {
         self.unreached_nodes.replace(nodes.to_vec());
+    }
+    /// Reads wait this much longer for each grant from now on. `None`: they need no grants.
+    pub fn set_grant_delay(&self, delay: Option<Duration>) {
+        self.grant_delay.set(delay);
     }
 
     fn action(&self, call: &Call) -> Action {
@@ -125,6 +130,14 @@ impl Slots for InterceptedSlots {
                 }
             }
         })
+    }
+    fn request_grant(&self, slot: SlotId, urgency: Urgency, bytes: u64) -> Option<LocalBoxFuture<'static, Grant>> {
+        let (delay, runtime) = (self.interceptor.grant_delay.get()?, self.runtime.clone());
+        let grant = self.mesh.request_grant(slot, urgency, bytes)?;
+        Some(Box::pin(async move {
+            runtime.sleep(delay).await;
+            grant.await
+        }))
     }
     fn mesh(&self) -> Option<&Mesh> {
         Some(&self.mesh)

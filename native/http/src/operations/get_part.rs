@@ -11,9 +11,11 @@ use crate::request::{Request, encryption};
 use crate::state::ServerState;
 use bytes::Bytes;
 use openlake_object::{BucketView, ByteSpan, CustomerKey, ObjectInfo, PartQuery, Purpose, Range, StoreError};
+use std::time::Duration;
 
-/// The maximum lookups of a part if the object is overwritten before each read.
+/// If the object is overwritten between the lookup of a part and its read, both are repeated this often, and then for this long.
 const TRIES: u32 = 4;
+const RETRY_FOR: Duration = Duration::from_secs(5);
 
 /// The bytes of part `number`.
 pub(crate) async fn get_part<O: Objects>(
@@ -27,7 +29,8 @@ pub(crate) async fn get_part<O: Objects>(
 ) -> Result<Reply<O::Reader>, Failure> {
     refuse_range(request)?;
     let version = request.version()?;
-    for _ in 0..TRIES {
+    let until = state.runtime.now().after(RETRY_FOR);
+    for _ in (0..).take_while(|tries| *tries < TRIES || state.runtime.now() < until) {
         let (info, span) = state.objects.part_span(bucket, key, version, part_query(request, number)).await?;
         authorize_read(request, &info.metadata, true)?;
         encryption::must_open(customer.as_ref(), bucket, key, &info)?;

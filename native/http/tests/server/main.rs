@@ -25,6 +25,7 @@ mod heads;
 mod identities;
 mod memory;
 mod objects;
+mod overwritten_parts;
 mod pair_network;
 mod pair_node;
 mod probes;

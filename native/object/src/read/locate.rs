@@ -12,10 +12,13 @@
 //!    v
 //!   resolve the key, then return what that found
 //! ```
+//!
+//! The answers of a round are no snapshot: a late one can show a version that the others had not received yet. So too few holders are
+//! final only if the round before found the same version (protocol.md, "Overwritten keys").
 
 use crate::body::byte_span::ByteSpan;
 use crate::body::memory::Hold;
-use crate::body::stripe::shards_needed;
+use crate::body::stripe::{INLINE_BYTES, geometry_of, shards_needed};
 use crate::error::StoreError;
 use crate::protocol::evaluate::{Finding, Found};
 use crate::read::gather::{Gather, STRAGGLER_FACTOR};
@@ -24,9 +27,9 @@ use crate::read::resolve::resolve;
 use crate::read::slices::Slices;
 use crate::read::version::Located;
 use crate::set::operation::Operation;
-use crate::set::slot_mask::count;
+use crate::set::slot_mask::{SlotMask, bit, count};
 use openlake_drive::mutation::{Mutation, is_on};
-use openlake_drive::{Head, Kind, Want};
+use openlake_drive::{Ballot, Head, Kind, Want};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -48,7 +51,10 @@ pub(crate) enum Need {
 impl Need {
     /// Whether enough of the version was found.
     fn is_met_by(self, found: &Found) -> bool {
-        matches!(self, Need::Head | Need::Peek | Need::Range(_)) || count(found.holders) >= shards_needed(&found.head)
+        self.is_met_with(&found.head, found.holders)
+    }
+    fn is_met_with(self, head: &Head, holders: SlotMask) -> bool {
+        matches!(self, Need::Head | Need::Peek | Need::Range(_)) || count(holders) >= shards_needed(head)
     }
     /// Without memory to spare, blocks do not come with the head.
     pub fn as_memory_allows(self, operation: &Operation) -> (Need, Option<Hold>) {
@@ -82,30 +88,40 @@ pub(crate) async fn locate(operation: &Rc<Operation>, need: Need) -> Result<Opti
     let mut incomplete = None;
     loop {
         let mut gather = ask_first_slots(operation, need);
-        let finding = collect_answers(&mut gather, need).await?;
-        // Answers are no snapshot: a late one can show a version that the others had not received yet.
-        if let Finding::Committed(found) = &finding
-            && !need.is_met_by(found)
-            && gather.answers.len() >= shards_needed(&found.head)
-            && incomplete.replace((found.head.ballot, found.holders)) != Some((found.head.ballot, found.holders))
-            && !operation.deadline.remaining().is_zero()
-        {
-            continue;
+        let finding = collect_answers(&mut gather, need, incomplete).await?;
+        let Some(mut located) = conclude(operation, &mut gather, finding, need).await? else {
+            return Ok(None);
+        };
+        if let Need::Range(_) = need {
+            return Ok(Some(Located::for_slices(operation, located.head, Slices::default())));
         }
-        let located = conclude(operation, &mut gather, finding, need).await?;
-        return Ok(match need {
-            Need::Range(_) => located.map(|located| Located::for_slices(operation, located.head, Slices::default())),
-            _ => located,
-        });
+        if need.is_met_with(&located.head, located.holders) {
+            return Ok(Some(located));
+        }
+        let (had, needed) = (count(located.holders), shards_needed(&located.head));
+        let previous = incomplete.replace(located.head.ballot);
+        if previous == incomplete || gather.answers.len() < needed || operation.deadline.remaining().is_zero() {
+            return Err(operation.unavailable(&format!("read: {had} of the {needed} shards needed were found")));
+        }
+        // Writers may be faster than any round. The slots have accepted this version by now, and keep it for readers.
+        if previous.is_some() && outlives_overwrite(&located.head) {
+            located.holders |= gather.answers.iter().fold(0, |mask, (slot, _)| mask | bit(*slot));
+            return Ok(Some(located));
+        }
     }
 }
 
-/// Asks further slots until the answers are final, or none is left.
-async fn collect_answers(gather: &mut Gather, need: Need) -> Result<Finding, StoreError> {
+/// Whether drives keep the shards of the version for a while after it is overwritten.
+fn outlives_overwrite(head: &Head) -> bool {
+    geometry_of(head.coding, head.payload_size).shard_length(0) > INLINE_BYTES as u64
+}
+
+/// Asks further slots until the answers are final, or none is left. `incomplete`: the version of which the round before lacked shards.
+async fn collect_answers(gather: &mut Gather, need: Need, incomplete: Option<Ballot>) -> Result<Finding, StoreError> {
     let (operation, quorum) = (gather.operation.clone(), gather.operation.quorum);
     let mut all_asked = false;
     let finding = loop {
-        let reply = gather.next(time_to_wait(gather, need, all_asked)).await;
+        let reply = gather.next(time_to_wait(gather, need, all_asked, incomplete)).await;
         if reply == Some(true) && gather.answers.len() >= quorum.read() {
             let finding = gather.evaluate();
             if is_final(&finding, need) {
@@ -153,13 +169,15 @@ fn ask_first_slots(operation: &Rc<Operation>, need: Need) -> Gather {
 }
 
 /// How long the next answer is worth waiting for.
-fn time_to_wait(gather: &Gather, need: Need, all_asked: bool) -> Duration {
+fn time_to_wait(gather: &Gather, need: Need, all_asked: bool, incomplete: Option<Ballot>) -> Duration {
     let operation = &gather.operation;
     if !all_asked {
         return operation.hedge_delay();
     }
-    // Below W answers nothing can be resolved, and with too few shards nothing can be decoded. Only the late slots can help.
-    let lacks_shards = || matches!(gather.evaluate(), Finding::Committed(found) if !need.is_met_by(&found));
+    // Below W answers nothing can be resolved, and with too few shards nothing can be decoded. Only the late slots can help, unless another
+    // round is to come.
+    let is_last_chance = |found: &Found| incomplete == Some(found.head.ballot) || gather.answers.len() < shards_needed(&found.head);
+    let lacks_shards = || matches!(gather.evaluate(), Finding::Committed(found) if !need.is_met_by(&found) && is_last_chance(&found));
     if gather.answers.len() < operation.quorum.write() || lacks_shards() {
         return operation.deadline.remaining();
     }
@@ -176,7 +194,7 @@ fn is_final(finding: &Finding, need: Need) -> bool {
     }
 }
 
-/// The version found, resolved if it is in doubt.
+/// The version found, resolved if it is in doubt. It may have too few holders.
 async fn conclude(operation: &Rc<Operation>, gather: &mut Gather, finding: Finding, need: Need) -> Result<Option<Located>, StoreError> {
     let shards = std::mem::take(&mut gather.shards);
     let located = |found: Found, shards| Located {
@@ -186,7 +204,7 @@ async fn conclude(operation: &Rc<Operation>, gather: &mut Gather, finding: Findi
     };
     match finding {
         Finding::Absent => Ok(None),
-        Finding::Committed(found) if need.is_met_by(&found) => {
+        Finding::Committed(found) => {
             if !found.marked {
                 operation.send_committed(found.head.ballot, found.accepted);
             }
@@ -196,10 +214,6 @@ async fn conclude(operation: &Rc<Operation>, gather: &mut Gather, finding: Findi
         Finding::InDoubt(_) => {
             operation.caller().count_degraded(|reads| reads.repairs += 1);
             Ok(Box::pin(resolve(operation)).await?.map(|located| Located { shards, ..located }))
-        }
-        Finding::Committed(found) => {
-            let (had, needed) = (count(found.holders), shards_needed(&found.head));
-            Err(operation.unavailable(&format!("read: {had} of the {needed} shards needed were found")))
         }
         Finding::TooFew => {
             let (had, slots, needed) = (gather.answers.len(), operation.quorum.slots(), operation.quorum.read());

@@ -9,7 +9,9 @@
 //!    |
 //!    +-- W have it ----------------------------------------------> done
 //!    |
-//! refused: prepare a higher ballot, re-propose what the promises show, until it is committed
+//! refused: start over, as a writer is usually committing a newer version
+//!    |
+//! still the same version: prepare a higher ballot, re-propose what the promises show, until it is committed
 //! ```
 
 use crate::body::stripe::shards_needed;
@@ -20,23 +22,25 @@ use crate::protocol::proposal::Proposal;
 use crate::protocol::proposer::Proposer;
 use crate::read::gather::Gather;
 use crate::read::reconstruct::reconstruct_shards;
+use crate::read::restarts::Restarts;
 use crate::read::version::{Located, ReadError};
 use crate::set::operation::Operation;
 use crate::set::slot_mask::{SlotMask, count};
 use openlake_drive::{Ballot, KeyState};
 use std::rc::Rc;
 
-/// How often a version may be overwritten while it is being resolved.
+/// How often a version may be overwritten while it is being re-proposed on top.
 const OVERWRITTEN: u32 = 8;
 
-/// Commits the key's newest version, or finds that it has none (`None`).
+/// Commits the key's newest version, or finds that it has none (`None`). The holders may be too few, if some answered before they had it.
 pub(crate) async fn resolve(operation: &Rc<Operation>) -> Result<Option<Located>, StoreError> {
-    for round in 0..OVERWRITTEN {
-        match resolve_newest(operation).await {
+    let mut restarts = Restarts::default();
+    while restarts.begin_attempt(&operation.coordinator) {
+        match resolve_newest(operation, &mut restarts).await {
             Ok(located) => return Ok(located),
             Err(ReadError::Failed(error)) => return Err(error),
             Err(ReadError::Vanished) if operation.deadline.remaining().is_zero() => break,
-            Err(ReadError::Vanished) => operation.back_off(round).await,
+            Err(ReadError::Vanished) => operation.back_off(restarts.repeats()).await,
         }
     }
     Err(operation.unavailable("resolve: concurrent writes preempted every attempt"))
@@ -61,8 +65,8 @@ pub(crate) async fn repropose_on_top_once(operation: &Rc<Operation>, min_ballot:
     prepare_and_repropose(operation, Proposer::new(operation.clone(), min_ballot), true).await
 }
 
-/// One try.
-async fn resolve_newest(operation: &Rc<Operation>) -> Result<Option<Located>, ReadError> {
+/// One try. `Vanished`: a writer came in between.
+async fn resolve_newest(operation: &Rc<Operation>, restarts: &mut Restarts) -> Result<Option<Located>, ReadError> {
     operation.coordinator.runtime.sleep(operation.hedge_delay()).await;
     let gather = Gather::all(operation).await;
     let (write, slots) = (operation.quorum.write(), operation.quorum.slots());
@@ -82,11 +86,16 @@ async fn resolve_newest(operation: &Rc<Operation>) -> Result<Option<Located>, Re
         .max()
         .unwrap_or(Ballot::ZERO);
     let mut proposer = Proposer::new(operation.clone(), min_ballot);
+    restarts.note_chosen(found.head.ballot);
+    // A prepare waits behind all writers of the key, so it is left for a version that none of them has replaced.
+    if restarts.repeats() > 0 {
+        return prepare_and_repropose(operation, proposer, false).await;
+    }
     let shards = reconstruct_shards(operation, &found.head, found.holders).await?;
     let proposal = Proposal::of_head(&found.head, shards);
     match proposer.propose(proposal, found.accepted, false).await {
         Proposed::Committed => Ok(Some(finish(proposer, found))),
-        Proposed::Refused => prepare_and_repropose(operation, proposer, false).await,
+        Proposed::Refused => Err(ReadError::Vanished),
         // Full drives still take what resolves a key.
         Proposed::Silent if proposer.met_no_room() => prepare_and_repropose(operation, proposer, false).await,
         Proposed::Silent | Proposed::OwnCommitted(_) => Err(ReadError::Failed(operation.unavailable(&too_few("write back", write, slots)))),
@@ -148,6 +157,7 @@ async fn prepare_and_repropose(operation: &Rc<Operation>, mut proposer: Proposer
 
 /// The proposal of a version found, on top of itself at a higher ballot. `Vanished`: it was overwritten meanwhile.
 pub(crate) async fn reproposal_of(operation: &Rc<Operation>, found: &Found, ballot: Ballot) -> Result<Proposal, ReadError> {
+    // Unlike plain answers, promises are final: a slot that lacked the version then has refused it since.
     let needed = shards_needed(&found.head);
     if count(found.holders) < needed {
         let text = format!("resolve: {} of the {needed} shards needed were found", count(found.holders));

@@ -15,6 +15,7 @@ use crate::multipart::part_reader::PartReader;
 use crate::read::find::find;
 use crate::read::locate::{self, Need};
 use crate::read::payload_reader::PayloadReader;
+use crate::read::restarts::Restarts;
 use crate::read::stripe_reader::MIN_READER_BYTES;
 use crate::read::version::{Located, ReadError, Version};
 use crate::set::bucket_view::BucketView;
@@ -29,8 +30,6 @@ use openlake_drive::{Head, Key};
 use openlake_encryption::encrypted_length;
 use std::rc::Rc;
 
-/// How often a GET starts again because its version was overwritten before the first byte.
-const RESTARTS: u32 = 8;
 /// Blocks of each shard that come with a head that is read for its list of parts.
 const MANIFEST_BLOCKS: u32 = 2;
 
@@ -45,13 +44,15 @@ pub(crate) async fn get(
     range: Option<Range>,
     purpose: Purpose,
 ) -> Result<Opened, StoreError> {
-    for attempt in 0..RESTARTS {
+    let mut restarts = Restarts::default();
+    while restarts.begin_attempt(coordinator) {
         let operation = operation_on(coordinator, key.clone(), bucket.terms(), Intent::Read).await?;
-        let (need, brought) = first_need(&operation, range, purpose, attempt > 0).as_memory_allows(&operation);
+        let (need, brought) = first_need(&operation, range, purpose, !restarts.is_first_attempt()).as_memory_allows(&operation);
         let found = find(&operation, version, need).await;
         note_found(&operation, range, found.as_ref().ok().map(|(_, located)| &located.head));
         let (operation, located) = found?;
         let head = located.head.clone();
+        restarts.note_chosen(head.ballot);
         let (first, length) = clip(range, head.size)?;
         match open_range(&operation, (located, brought), ByteSpan { first, length }, purpose).await {
             Ok(body) => return Ok((head, first, length, body)),
@@ -63,9 +64,9 @@ pub(crate) async fn get(
     if bucket.properties().evicts {
         return Err(StoreError::NoSuchKey);
     }
-    Err(StoreError::Unavailable(format!(
-        "read: the object was overwritten {RESTARTS} times while it was being opened, or lacks a part"
-    )))
+    Err(StoreError::Unavailable(
+        "read: the object was overwritten each time it was opened, or lacks a part".to_owned(),
+    ))
 }
 
 /// Opens a range of a version that was found. `brought`: the memory of the blocks that came with it.
@@ -135,10 +136,12 @@ pub(crate) async fn part_span(
     version: Option<VersionId>,
     PartQuery { number, with_checksum }: PartQuery,
 ) -> Result<(Head, Option<ByteSpan>), StoreError> {
-    for _ in 0..RESTARTS {
+    let mut restarts = Restarts::default();
+    while restarts.begin_attempt(&newest.coordinator) {
         let (first, count) = (0, MANIFEST_BLOCKS);
         let (operation, located) = find(newest, version, Need::Data { first, count }).await?;
         let mut head = located.head.clone();
+        restarts.note_chosen(head.ballot);
         if !head.coding.manifest || is_fetched(&head) {
             return Ok((head.clone(), (number == 1).then_some(ByteSpan::whole(head.size))));
         }
@@ -159,9 +162,9 @@ pub(crate) async fn part_span(
         }
         return Ok((head, excerpt.span(number)));
     }
-    Err(StoreError::Unavailable(format!(
-        "read: the object was overwritten {RESTARTS} times while its parts were being read"
-    )))
+    Err(StoreError::Unavailable(
+        "read: the object was overwritten each time its parts were read".to_owned(),
+    ))
 }
 
 /// Memory that a reader needs to make progress.

@@ -9,6 +9,7 @@ use crate::multipart::manifest::read_manifest;
 use crate::multipart::part::{PartInfo, PartRange};
 use crate::read::find::find;
 use crate::read::locate::Need;
+use crate::read::restarts::Restarts;
 use crate::read::version::ReadError;
 use crate::set::bucket_view::BucketView;
 use crate::set::redirect::following;
@@ -16,9 +17,6 @@ use crate::store::Store;
 use bytes::Bytes;
 use openlake_drive::WriteId;
 use std::collections::HashMap;
-
-/// How often to look again if the object is overwritten each time.
-const LOOKS: u32 = 8;
 
 impl Store {
     /// An object without its body, the wanted parts in order, and how many it has in all. None for an object that was stored at once.
@@ -30,10 +28,12 @@ impl Store {
         range: PartRange,
     ) -> Pending<'a, (ObjectInfo, Vec<PartInfo>, usize)> {
         Box::pin(following(async move || {
-            for _ in 0..LOOKS {
+            let mut restarts = Restarts::default();
+            while restarts.begin_attempt(&self.coordinator) {
                 let newest = self.operation(bucket, key, Intent::Read).await?;
                 let (operation, located) = find(&newest, version, Need::Data { first: 0, count: 1 }).await?;
                 let info = ObjectInfo::of(&located.head);
+                restarts.note_chosen(located.head.ballot);
                 if !located.head.coding.manifest || is_fetched(&located.head) {
                     return Ok((info, Vec::new(), 0));
                 }
@@ -63,9 +63,9 @@ impl Store {
             if bucket.properties().evicts {
                 return Err(StoreError::NoSuchKey);
             }
-            Err(StoreError::Unavailable(format!(
-                "read: the object was overwritten {LOOKS} times while its parts were being listed"
-            )))
+            Err(StoreError::Unavailable(
+                "read: the object was overwritten each time its parts were listed".to_owned(),
+            ))
         }))
     }
 }
