@@ -126,3 +126,29 @@ fn bodies_of_slow_clients_stay_within_the_budget() {
     assert_eq!(ended, Some(()));
     assert_eq!(history.problems(), Vec::<String>::new());
 }
+
+#[test]
+fn a_paused_download_resumes_while_uploads_keep_all_their_memory() {
+    let mut cluster = Cluster::new(3, (Shape::new(2, 2, 4, 1), 1), SimOptions::default(), History::default());
+    cluster.set_body_bytes(8 << 20);
+    cluster.start_all();
+    assert!(cluster.wait_until_serving(LIMIT), "{:?}", cluster.joining());
+    let serving = cluster.serving(0).expect("node 0 serves");
+    let store = serving.store;
+    let read = cluster.run_on(&serving.runtime, LIMIT, async move {
+        let bucket = store.catalog.create_bucket("b").await?;
+        put(&store, bucket, 0, &mut ValueBody::new(0, SIZE_BYTES, 1 << 18)).await?;
+        let (_, _, _, mut body) = store.get(bucket, &Bytes::from_static(b"key-0"), None, None).await?;
+        assert!(body.rest(0));
+        let mut uploads = Vec::new();
+        while let Ok(memory) = store.hold_memory(256 << 10).await {
+            uploads.push(memory);
+        }
+        let mut read = Vec::new();
+        while let Some(piece) = body.next().await {
+            read.extend_from_slice(&piece?);
+        }
+        Ok::<_, StoreError>(read == content(0, 0, SIZE_BYTES as usize))
+    });
+    assert_eq!(read, Some(Ok(true)));
+}

@@ -3,6 +3,7 @@
 //! Admission control: a body waits until the minimum that it needs is free, and holds that until it ends, so every admitted body can
 //! finish. Only while others wait do the slowest clients lose their memory (`lease.rs`). Memory for read-ahead or healing is taken only if
 //! it is spare. Readers also have a reserve for their spans, so that uploads cannot reduce them to one block for each call.
+//! A download that resumes after a pause cannot be refused any more, so once it is overdue it may take that reserve, ahead of the queue.
 
 use crate::body::lease::{Client, MemoryLease, MemoryLeases};
 use futures_channel::oneshot;
@@ -41,6 +42,7 @@ pub(crate) struct BodyBudget {
 
 struct Waiting {
     bytes: usize,
+    is_overdue: bool,
     admit: oneshot::Sender<Hold>,
 }
 
@@ -118,6 +120,10 @@ impl BodyBudget {
     fn span_reserve(&self) -> usize {
         self.bytes / RESERVED_FOR_SMALL / 4 * 3
     }
+    /// What readers may not borrow of the part for small bodies.
+    fn kept_for_small(&self) -> usize {
+        self.bytes / RESERVED_FOR_SMALL - self.span_reserve()
+    }
     fn borrowed_by_spans(&self) -> usize {
         self.spans.get().min(self.span_reserve())
     }
@@ -129,8 +135,7 @@ impl BodyBudget {
         } else {
             left.saturating_sub(self.bytes / RESERVED_FOR_NEEDS)
         };
-        // Small bodies keep the rest of their part.
-        let most = left.saturating_sub(self.bytes / RESERVED_FOR_SMALL - self.span_reserve());
+        let most = left.saturating_sub(self.kept_for_small());
         spare.max(self.span_reserve() - borrowed).min(most)
     }
     /// Takes what a body needs to make progress, if it is free.
@@ -143,8 +148,22 @@ impl BodyBudget {
         if let Some(hold) = self.try_admit(bytes) {
             return Some(hold);
         }
+        self.wait(runtime, (bytes, false), timeout).await
+    }
+    /// The same for a response that has begun, and has waited in vain for as long as a new request would.
+    pub async fn admit_overdue(self: &Rc<BodyBudget>, runtime: &Runtime, bytes: usize, timeout: Duration) -> Option<Hold> {
+        self.wait(runtime, (bytes, true), timeout).await
+    }
+    async fn wait(self: &Rc<BodyBudget>, runtime: &Runtime, (bytes, is_overdue): (usize, bool), timeout: Duration) -> Option<Hold> {
         let (admit, mut hold) = oneshot::channel();
-        self.waiting.borrow_mut().push_back(Waiting { bytes, admit });
+        let waiter = Waiting { bytes, is_overdue, admit };
+        if is_overdue {
+            let place = self.waiting.borrow().iter().take_while(|other| other.is_overdue).count();
+            self.waiting.borrow_mut().insert(place, waiter);
+            self.look();
+        } else {
+            self.waiting.borrow_mut().push_back(waiter);
+        }
         let _look = LookAgain(self);
         let began = runtime.now();
         loop {
@@ -188,6 +207,8 @@ impl BodyBudget {
             let is_large = next.bytes > SMALL_BYTES;
             let hold = if is_large && is_large_waiting {
                 None
+            } else if next.is_overdue {
+                self.take_leaving(next.bytes.min(self.bytes / 2), self.kept_for_small())
             } else {
                 self.take_need(next.bytes)
             };

@@ -1,5 +1,5 @@
 //! Concurrent block requests. Large ones to other nodes wait for a grant at this node's port before they are sent. That wait does not count
-//! toward the hedge delay.
+//! toward the hedge delay, nor toward the deadline in the middle of a body.
 
 use crate::set::calls::Calls;
 use crate::set::hedge_budget::MAX_HEDGE_DELAY;
@@ -52,6 +52,7 @@ impl Fetches {
             let grant = grant.await;
             sending.waiting.set(sending.waiting.get() - 1);
             sending.last.set(operation.coordinator.runtime.now());
+            operation.deadline.note_grant_wait();
             let result = operation.ask(slot, &request).await;
             if matches!(
                 &result,
@@ -92,6 +93,9 @@ impl Fetches {
             }
             let sending = self.sending.as_ref()?;
             let waits = sending.waiting.get() > 0;
+            if waits {
+                operation.deadline.note_grant_wait();
+            }
             let sent = if waits { runtime.now() } else { sending.last.get() };
             if sent.after(hedge_delay) <= until || operation.deadline.remaining().is_zero() {
                 return None;

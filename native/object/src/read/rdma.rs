@@ -6,6 +6,8 @@
 use crate::body::stripe::{BLOCK_SHIFT, INLINE_BYTES};
 use crate::error::StoreError;
 use crate::read::moved_version::{self, FoundAgain};
+use crate::read::retry::with_retries;
+use crate::read::stripe_blocks::Blocks;
 use crate::read::version::{ReadError, Version};
 use crate::set::slot_mask::{SlotMask, bit, count};
 use crate::set::timed_call::TimedCall;
@@ -209,7 +211,7 @@ impl Delivery {
             let read = version.fetch(first..first + step, slots & wanted).await;
             let mut writes = Vec::new();
             for index in first..first + step {
-                for (slot, bytes) in version.blocks_with(index, slots & self.slots_of(index), &read).await? {
+                for (slot, bytes) in self.blocks(index, slots & self.slots_of(index), &read).await? {
                     let block = self.block(slot, index);
                     let wanted = self.clip(&block);
                     let bytes = bytes.slice((wanted.start - block.start) as usize..(wanted.end - block.start) as usize);
@@ -220,6 +222,16 @@ impl Delivery {
             try_join_all(writes).await.map_err(not_written)?;
         }
         Ok(written)
+    }
+
+    /// Waits for slots that stall, unless the transfer has ended or the version is to be looked for elsewhere.
+    async fn blocks(&self, index: u64, wanted: SlotMask, ahead: &[(u8, ShardBytes)]) -> Result<Blocks, ReadError> {
+        let is_final = |error: &ReadError| self.client.has_ended() || moved_version::may_be_elsewhere(&self.version, error);
+        let read = async || match self.version.blocks_with(index, wanted, ahead).await {
+            Err(error) if !is_final(&error) => Err(error),
+            outcome => Ok(outcome),
+        };
+        with_retries(&self.version.operation, read).await?
     }
 
     /// Writes the bytes of a version that has become noncurrent or changed sets since the read began. Every holder has responded or

@@ -102,6 +102,7 @@ impl Operation {
     pub fn sibling(&self, key: Key) -> Result<Rc<Operation>, StoreError> {
         let sibling = Operation::at(&self.coordinator, key, self.terms.current(), self.destination())?;
         sibling.urgency.set(self.urgency.get());
+        sibling.deadline.set_excludes_grants(self.deadline.excludes_grants());
         Ok(sibling)
     }
     /// A sibling in the family's present home, for reading immutable bytes. An operation whose caller named the set stays in it.
@@ -111,6 +112,7 @@ impl Operation {
         }
         let operation = Operation::new(&self.coordinator, key, self.terms.current())?;
         operation.urgency.set(self.urgency());
+        operation.deadline.set_excludes_grants(self.deadline.excludes_grants());
         Ok(operation)
     }
     /// Only drives whose state has this sequence serve it, and the siblings that are created from now on.

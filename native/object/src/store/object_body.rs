@@ -17,7 +17,7 @@ use openlake_remote::Content;
 use std::rc::{Rc, Weak};
 use std::time::Duration;
 
-/// How long a client that resumes after a pause waits for memory: the read timeout of many clients.
+/// How long a client that resumes after a pause waits for memory once it is overdue: the read timeout of many clients.
 const RESUME_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The body of a reply: verified bytes of one version.
@@ -220,8 +220,11 @@ impl ObjectBody {
             Source::Parts(reader) => reader.coordinator(),
             Source::Empty | Source::Remote(_) => return true,
         };
-        let budget = &coordinator.body_budget;
-        let hold = budget.admit(&coordinator.runtime, self.given_back, RESUME_TIMEOUT).await;
+        let (budget, runtime) = (&coordinator.body_budget, &coordinator.runtime);
+        let hold = match budget.admit(runtime, self.given_back, coordinator.deadline).await {
+            None => budget.admit_overdue(runtime, self.given_back, RESUME_TIMEOUT).await,
+            hold => hold,
+        };
         let Some((place, hold)) = self.place.as_mut().zip(hold) else {
             return false;
         };
