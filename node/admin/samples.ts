@@ -31,6 +31,7 @@ export function engineSamples(status: EngineStatus): Sample[] {
       sample('responseBytes', { operation }, counters.responseBytes),
     ]),
     ...requestLatencies(status),
+    ...status.abortedResponses.map(({ name: cause, value }) => sample('abortedResponses', { cause }, value)),
     ...(['read', 'write', 'other'] as const).map((kind) => sample('slotCalls', { kind }, status.slotCalls[kind])),
     sample('hedgedReads', {}, status.degradedReads.hedged),
     sample('failedDriveReads', {}, status.degradedReads.failed),

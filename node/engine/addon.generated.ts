@@ -414,6 +414,8 @@ export type EngineStatus = {
   readonly loaded: boolean;
   readonly connections: number;
   readonly connectionsTotal: number;
+  /** Responses that ended before the end of their body, by cause. */
+  readonly abortedResponses: readonly Counter[];
   readonly offloadedDigestBytes: number;
   readonly controlWaiting: number;
   readonly controlRefused: number;

@@ -76,6 +76,11 @@ export const metricDefinitions = {
     ['operation'],
     'S3 requests that waited for the node longer than `log.slow_request_ms`. Some are logged.',
   ),
+  abortedResponses: counter(
+    'openlake_s3_aborted_responses_total',
+    ['cause'],
+    'Responses that ended in mid-body: `client_closed`, `client_slow`, `overwritten`, `unavailable`, `memory` or `internal`. Some are logged.',
+  ),
   slotCalls: counter(
     'openlake_slot_calls_total',
     ['kind'],

@@ -9,6 +9,7 @@ const plan = (name: string): Proof => ['test/operator/plan/remedies.test.ts', na
 const operator = (name: string): Proof => ['test/operator/main/operator.test.ts', name];
 const protection = (name: string): Proof => ['test/kube/protection.test.ts', name];
 const move = (name: string): Proof => ['native/simulation/tests/rebalancing.rs', name];
+const abort = (name: string): Proof => ['native/http/tests/server/aborts.rs', name];
 const loss = (name: string): Proof => ['native/simulation/tests/rebalancing/unrecoverable.rs', name];
 
 const nodeReturns: Proof = ['test/kube/whole-path.test.ts', 'after its return it is Healthy'];
@@ -159,6 +160,14 @@ export const REMEDIES: Readonly<Record<string, Readonly<Record<string, readonly 
     '`503 SlowDown`': [['test/node/engine/queue.process.test.ts', 'answers SlowDown to more'], memoryRaised],
     '503 for SSE-KMS': [['test/node/kms/key-service.process.test.ts', 'nodes get keys from Vault, and know why they get none']],
     '507': [spaceFreed],
+  },
+  'Downloads break off': {
+    '`client_closed`': [abort('a_client_that_hangs_up_is_told_from_one_that_reads_nothing')],
+    '`client_slow`': [abort('a_client_that_hangs_up_is_told_from_one_that_reads_nothing')],
+    '`overwritten`': [abort('a_version_that_is_gone_is_no_outage')],
+    '`unavailable`': [abort('a_failed_read_is_logged_with_its_error'), nodeReturns, driveReplaced],
+    '`memory`': [memoryRaised, { neverRun: 'a download that finds no memory even when it is overdue' }],
+    '`internal`': [{ neverRun: 'an object whose data does not match its size' }],
   },
   'Reconciliation is stalled': {
     '`Invalid`': [plan('Invalid and PoolNotDrained end')],

@@ -34,6 +34,8 @@ pub struct EngineStatus {
     pub loaded: bool,
     pub connections: f64,
     pub connections_total: f64,
+    /// Responses that ended before the end of their body, by cause.
+    pub aborted_responses: Vec<Counter>,
     pub offloaded_digest_bytes: f64,
     pub control_waiting: u32,
     pub control_refused: f64,
@@ -279,6 +281,7 @@ pub fn status_object(status: NodeStatus) -> EngineStatus {
         loaded: status.loaded,
         connections: status.connections as f64,
         connections_total: status.connections_total as f64,
+        aborted_responses: status.aborts.rows().map(counter_object).collect(),
         offloaded_digest_bytes: status.offloaded_digest_bytes as f64,
         control_waiting: status.control_waiting,
         control_refused: status.control_refused as f64,

@@ -2,8 +2,8 @@
 
 pub(crate) mod terms;
 
-use crate::SlowRequest;
 use crate::control::terms::AccessTerms;
+use crate::{AbortedResponse, SlowRequest};
 use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
 
@@ -80,6 +80,8 @@ pub trait Control {
     fn ask_log_target(&self, bucket: String, prefix: String) -> LocalBoxFuture<'_, Result<ControlReply, NoReply>>;
     /// Reports a slow request, for the log.
     fn note_slow(&self, request: SlowRequest);
+    /// Reports a response that ended early, for the log.
+    fn note_aborted(&self, response: AbortedResponse);
     /// Reports that a key or a role was used.
     fn note_use(&self, key: KeyUse);
     /// Writes a line to the access log.

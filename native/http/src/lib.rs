@@ -44,6 +44,7 @@ pub use control::terms::{AccessTerms, Evaluation, Permission};
 pub use control::{Control, ControlReply, ControlRequest, KeyUse, NoReply};
 pub use errors::{describe, error_codes, unknown_outcome};
 pub use logs::collector::LogCollector;
+pub use metrics::aborts::{AbortCause, AbortCounters, AbortedResponse};
 pub use metrics::counters::ServerCounters;
 pub use metrics::direct::DirectCounters;
 pub use metrics::latency::{LATENCY_BOUNDS_US, Latency};

@@ -1,5 +1,6 @@
-//! Request metrics, and the slow request log.
+//! Request metrics, and the logs of slow requests and aborted responses.
 
+pub(crate) mod aborts;
 pub(crate) mod counters;
 pub(crate) mod direct;
 pub(crate) mod kind;

@@ -32,6 +32,10 @@ pub trait ObjectReader {
     fn rest(&mut self, _unsent: u64) -> bool {
         false
     }
+    /// Whether it failed because the version is no longer stored.
+    fn has_vanished(&self) -> bool {
+        false
+    }
     /// Supplies the customer-provided key for decryption. Returns false if it is the wrong key.
     fn unlock(&mut self, _key: &CustomerKey) -> bool {
         true
@@ -203,6 +207,9 @@ impl ObjectReader for ObjectBody {
     }
     fn rest(&mut self, unsent: u64) -> bool {
         ObjectBody::rest(self, unsent)
+    }
+    fn has_vanished(&self) -> bool {
+        ObjectBody::has_vanished(self)
     }
     fn unlock(&mut self, key: &CustomerKey) -> bool {
         ObjectBody::unlock(self, key)

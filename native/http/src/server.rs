@@ -1,5 +1,6 @@
 //! The S3 server of one core. All cores listen on the same address, and the Linux kernel distributes connections among them.
 
+mod abort;
 pub(crate) mod accept;
 pub(crate) mod access_log;
 pub(crate) mod connection;

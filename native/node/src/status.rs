@@ -7,7 +7,7 @@ use crate::node::Node;
 use crate::node::drive_record::DriveRecord;
 use openlake_drive::{CacheUsage, DriveState, DriveStatus, Neighbor, shared_storage};
 use openlake_fabric::{Device, PinnedMemory};
-use openlake_http::{DirectCounters, Latency, PathCounters, RdmaCounters, ServerCounters};
+use openlake_http::{AbortCounters, DirectCounters, Latency, PathCounters, RdmaCounters, ServerCounters};
 use openlake_io::{BufferMemory, WorkCounts};
 use openlake_object::{DegradedReads, HealStatus, LifecycleStatus, RebalanceStatus, SlotCalls, SlowMember, Store};
 use openlake_peer::{Mesh, PeerStatus, PortStatus, SlotId, TransferBytes};
@@ -31,6 +31,7 @@ pub struct NodeStatus {
     /// Requests with a client memory region.
     pub rdma: RdmaCounters,
     pub direct: DirectCounters,
+    pub aborts: AbortCounters,
     pub cores: usize,
     pub live_cores: usize,
     pub boot: u32,
@@ -184,6 +185,7 @@ fn merge(node: &Node, parts: Vec<Part>) -> NodeStatus {
         rdma_memory: node.plan.rdma.pinned_memory(),
         rdma: RdmaCounters::default(),
         direct: DirectCounters::default(),
+        aborts: AbortCounters::default(),
         cores: node.plan.cores,
         live_cores: node.live_cores(),
         boot,
@@ -230,6 +232,7 @@ fn merge(node: &Node, parts: Vec<Part>) -> NodeStatus {
         status.linked_buckets.extend(part.linked_buckets);
         status.rdma.merge(part.counters.rdma);
         status.direct.merge(part.counters.direct);
+        status.aborts.merge(part.counters.aborts);
         part.peers.into_iter().for_each(|link| links::add(&mut peers, link));
         add_transfers(&mut status.transfers, part.transfers);
         add_transfers(&mut status.transfers, client_transfers(part.counters.paths));

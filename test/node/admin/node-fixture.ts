@@ -31,6 +31,7 @@ export function healthyStatus(): EngineStatus {
     loaded: true,
     connections: 3,
     connectionsTotal: 10,
+    abortedResponses: [{ name: 'unavailable', value: 2 }],
     offloadedDigestBytes: 0,
     controlWaiting: 0,
     controlRefused: 0,

@@ -232,6 +232,7 @@ test('metrics hold samples of node, engine and control plane, the same on every 
     'openlake_s3_request_duration_seconds_count{operation="GetObject"} 4',
     'openlake_s3_request_duration_seconds_sum{operation="GetObject"} 2',
     'openlake_s3_slow_requests_total{operation="GetObject"} 1',
+    'openlake_s3_aborted_responses_total{cause="unavailable"} 2',
     'openlake_control_requests_total{operation="ListBuckets",status="200"} 2',
     'openlake_drive_healthy{drive="0",set="0",slot="0"} 1',
     'openlake_drive_bytes{drive="0",kind="capacity"} 1000',

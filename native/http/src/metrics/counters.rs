@@ -1,5 +1,6 @@
 //! Counters of one core's port, by kind of request.
 
+use crate::metrics::aborts::AbortCounters;
 use crate::metrics::direct::DirectCounters;
 use crate::metrics::kind::RequestKind;
 use crate::metrics::latency::{Latencies, Latency};
@@ -20,6 +21,7 @@ pub struct ServerCounters {
     pub rdma: RdmaCounters,
     pub direct: DirectCounters,
     pub paths: PathCounters,
+    pub aborts: AbortCounters,
 }
 
 /// One finished request.
@@ -55,6 +57,7 @@ pub(crate) struct Counters {
     pub rdma: RdmaMetrics,
     pub direct: RefCell<DirectCounters>,
     pub paths: RefCell<PathCounters>,
+    pub aborts: RefCell<AbortCounters>,
 }
 
 impl Counters {
@@ -95,6 +98,7 @@ impl Counters {
             rdma: self.rdma.snapshot(),
             direct: *self.direct.borrow(),
             paths: *self.paths.borrow(),
+            aborts: *self.aborts.borrow(),
         }
     }
 }

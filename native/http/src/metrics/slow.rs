@@ -59,8 +59,15 @@ pub(crate) fn object_of(path: &str) -> String {
 }
 
 impl fmt::Display for SlowRequest {
-    /// Formats `name=value` pairs. The object is quoted and escaped, so that a key cannot forge a field or a line.
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("slow request: ")?;
+        self.write_fields(formatter)
+    }
+}
+
+impl SlowRequest {
+    /// Formats `name=value` pairs. The object is quoted and escaped, so that a key cannot forge a field or a line.
+    pub(super) fn write_fields(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Times {
             total,
             receiving,
@@ -70,7 +77,7 @@ impl fmt::Display for SlowRequest {
         let storage = self.times.storage();
         write!(
             formatter,
-            "slow request: operation={} object={:?} status={}",
+            "operation={} object={:?} status={}",
             self.operation, self.object, self.status
         )?;
         if !self.error.is_empty() {

@@ -17,6 +17,7 @@ use crate::operations::error_page::error_page;
 use crate::operations::query_refusal::query_refusal;
 use crate::rdma::queue_pairs::Step;
 use crate::request::RDMA_TOKEN;
+use crate::server::abort::cause_of;
 use crate::server::dispatch::operate;
 use crate::server::plain::ask_for_tls;
 use crate::server::probe;
@@ -142,9 +143,17 @@ pub(super) async fn serve_request<O: Objects>(
             sent
         }
     };
+    if let Err(error) = &sent
+        && kind.is_operation()
+        && (response_bytes > 0 || kind == RequestKind::GetObjects)
+    {
+        state.counters.aborts.borrow_mut().add(cause_of(error));
+        log.abort = Some(error.clone());
+    }
     response_bytes = response_bytes.saturating_sub(output.unsent_bytes.take());
     output.set_write_behind(false);
-    if sent == Err(SendError::Content) {
+    let has_failed = sent.as_ref().is_err_and(SendError::is_of_content);
+    if has_failed {
         output.flush().await;
     }
     let ended = state.runtime.now();
@@ -164,7 +173,7 @@ pub(super) async fn serve_request<O: Objects>(
         kind,
         operation,
         // The status was sent before the object could not be read to its end.
-        status: if matches!(sent, Err(SendError::Content)) { 500 } else { status },
+        status: if has_failed { 500 } else { status },
         request_bytes: input.body_bytes,
         response_bytes,
         times,

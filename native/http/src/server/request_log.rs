@@ -1,4 +1,4 @@
-//! Records a request in the slow request log, the access log, and its bucket's server access log.
+//! Records a request in the node's log if it was slow or aborted, in the access log, and in its bucket's server access log.
 
 use crate::AccessLog;
 use crate::control::error_code_in;
@@ -9,14 +9,17 @@ use crate::logs::record::{Described, EntryRecord, Record, Subject};
 use crate::message::head::Head;
 use crate::message::reply::{Content, Reply};
 use crate::message::uri::Query;
+use crate::metrics::aborts::AbortedResponse;
 use crate::metrics::counters::Sample;
 use crate::metrics::kind::RequestKind;
 use crate::metrics::slow::{SlowRequest, object_of};
 use crate::objects::Objects;
+use crate::server::abort::{cause_of, reason_of};
 use crate::server::access_log;
 use crate::state::ServerState;
 use crate::state::settings::Settings;
 use crate::transport::input::Input;
+use crate::transport::output::SendError;
 use crate::transport::sender::NamedObject;
 use openlake_io::line_format::unescape;
 use std::borrow::Cow;
@@ -39,6 +42,8 @@ pub(crate) struct RequestLog<'r> {
     about: String,
     /// S3's error code if it failed.
     error: String,
+    /// Why the body of the response ended early.
+    pub abort: Option<SendError>,
 }
 
 impl<'r> RequestLog<'r> {
@@ -63,6 +68,7 @@ impl<'r> RequestLog<'r> {
             entries: Vec::new(),
             about: String::new(),
             error: String::new(),
+            abort: None,
         }
     }
     pub(crate) fn note_failure(&mut self, failure: &Failure) {
@@ -113,7 +119,7 @@ impl<'r> RequestLog<'r> {
             .copy_source
             .as_ref()
             .filter(|source| sample.kind != RequestKind::Control && wants(&source.bucket));
-        if !sample.is_slow && !is_logged && !is_of_bucket && source.is_none() {
+        if !sample.is_slow && self.abort.is_none() && !is_logged && !is_of_bucket && source.is_none() {
             return;
         }
         let in_path = || settings.path(self.head).map(|path| object_of(&path)).unwrap_or_default();
@@ -149,6 +155,10 @@ impl<'r> RequestLog<'r> {
                 &source.bucket,
                 &[(Subject::CopySource, SlowRequest { object, ..request.clone() }, self.source.clone())],
             );
+        }
+        if let Some(error) = &self.abort {
+            let (request, cause, reason) = (request.clone(), cause_of(error), reason_of(error));
+            state.control.note_aborted(AbortedResponse { request, cause, reason });
         }
         if sample.is_slow {
             state.control.note_slow(request);

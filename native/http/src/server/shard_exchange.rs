@@ -6,6 +6,7 @@ use crate::errors::{Failure, code};
 use crate::message::head::Head;
 use crate::message::reply::{Content, Reply};
 use crate::objects::Objects;
+use crate::server::abort::cause_of;
 use crate::server::exchange::{LINGER, Next, common_lines, refusal};
 use crate::state::ServerState;
 use crate::state::settings::failure_reply;
@@ -43,6 +44,8 @@ pub(super) async fn serve_shard<O: Objects>(
         Ok((store, shard)) if input.is_done() => match send_blocks(store, shard, output, &common_lines(state, id.as_str(), close)).await {
             Ok(sent) => {
                 state.drain.last_reply.set(state.runtime.now());
+                // Not logged, because a client abandons the holders that it has hedged.
+                let sent = sent.inspect_err(|error| state.counters.aborts.borrow_mut().add(cause_of(error)));
                 let Ok(length) = sent else { return Next::Close };
                 let mut counters = counters.borrow_mut();
                 (counters.reads, counters.sent_bytes) = (counters.reads + 1, counters.sent_bytes + length);

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::{Either, pending, select};
 use openlake_io::{Elapsed, Runtime};
-use openlake_object::MemoryLease;
+use openlake_object::{MemoryLease, StoreError};
 use std::cell::Cell;
 use std::collections::VecDeque;
 use std::pin::pin;
@@ -27,12 +27,32 @@ const LONGEST_PAUSE: u32 = 10;
 const STALL: Duration = Duration::from_secs(1);
 
 /// Why a reply was not sent completely. The connection is closed then.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum SendError {
-    /// The client is gone, or reads nothing, or reads too little while others need the memory.
-    Peer,
-    /// The object could not be read to its end.
-    Content,
+    /// The client is gone.
+    Closed,
+    /// The client has read nothing for too long.
+    TimedOut,
+    /// The client reads too little while others need the memory.
+    GaveWay,
+    /// The version is no longer stored.
+    Vanished,
+    /// The object could not be read to its end for another reason.
+    Read(Box<StoreError>),
+    /// The object has more or fewer bytes than were announced.
+    WrongLength,
+}
+
+impl SendError {
+    /// Whether the server failed, and not the client.
+    pub(crate) fn is_of_content(&self) -> bool {
+        matches!(self, SendError::Vanished | SendError::Read(_) | SendError::WrongLength)
+    }
+}
+
+/// The outcome of a send that had a time limit.
+fn outcome_of<E>(sent: Result<Result<(), E>, Elapsed>) -> Result<(), SendError> {
+    sent.map_err(|_| SendError::TimedOut)?.map_err(|_| SendError::Closed)
 }
 
 /// The sending side of a connection.
@@ -117,7 +137,7 @@ impl Output {
         // Bytes that the reader has yet to give.
         let mut left = length;
         let add = |unsent: &mut Unsent, left: &mut u64, piece: Bytes| {
-            *left = left.checked_sub(piece.len() as u64).ok_or(SendError::Content)?;
+            *left = left.checked_sub(piece.len() as u64).ok_or(SendError::WrongLength)?;
             unsent.push(piece);
             Ok(())
         };
@@ -160,7 +180,9 @@ impl Output {
         };
         match next {
             Some(Ok(next)) => Ok((is_sent, next)),
-            Some(Err(_)) | None => Err(SendError::Content),
+            Some(Err(_)) if reader.has_vanished() => Err(SendError::Vanished),
+            Some(Err(error)) => Err(SendError::Read(Box::new(error))),
+            None => Err(SendError::WrongLength),
         }
     }
 
@@ -175,7 +197,7 @@ impl Output {
             outcome = sent.map(|progress| !progress.is_stalled);
         }
         self.sending.update(|time| time + self.runtime.now().since(began));
-        outcome.map_err(|_| SendError::Peer)
+        outcome.map_err(|_| SendError::Closed)
     }
 
     /// Waits until a paused client resumes. The unsent bytes, except the next few, are returned to the reader. Returns how many must be
@@ -197,15 +219,12 @@ impl Output {
         let pause = self.timer.body_timeout.get() * LONGEST_PAUSE;
         let send = self.timer.limit(began.after(pause), self.stream.send(unsent.buffers()));
         let sent = match lease.upgrade() {
-            None => send.await,
-            Some(lease) => lease.while_it_lasts(&self.runtime, send).await.unwrap_or(Err(Elapsed)),
+            None => Ok(send.await),
+            Some(lease) => lease.while_it_lasts(&self.runtime, send).await,
         };
         self.sending.update(|time| time + self.runtime.now().since(began));
         unsent.remove(unsent.length());
-        match sent {
-            Ok(Ok(())) => Ok(()),
-            Ok(Err(_)) | Err(Elapsed) => Err(SendError::Peer),
-        }
+        outcome_of(sent.map_err(|_| SendError::GaveWay)?)
     }
 
     async fn send_paced(&self, mut head: Option<Bytes>, pieces: Vec<Bytes>) -> Result<(), SendError> {
@@ -234,8 +253,7 @@ impl Output {
     /// Sends all of `buffers` within `timeout`.
     pub(crate) async fn send_within(&self, timeout: Duration, buffers: Vec<Bytes>) -> Result<(), SendError> {
         let send = self.stream.send(buffers);
-        let sent = self.timer.limit(self.runtime.now().after(timeout), send).await;
-        sent.ok().and_then(Result::ok).ok_or(SendError::Peer)
+        outcome_of(self.timer.limit(self.runtime.now().after(timeout), send).await)
     }
 
     /// Sends buffers in one system call, if the socket takes them.
@@ -244,9 +262,6 @@ impl Output {
         let until = began.after(self.timer.body_timeout.get());
         let sent = self.timer.limit(until, self.stream.send(buffers)).await;
         self.sending.update(|time| time + self.runtime.now().since(began));
-        match sent {
-            Ok(Ok(())) => Ok(()),
-            Ok(Err(_)) | Err(_) => Err(SendError::Peer),
-        }
+        outcome_of(sent)
     }
 }

@@ -3,6 +3,7 @@
 
 #![forbid(unsafe_code)]
 
+mod aborts;
 mod access;
 mod access_log;
 mod batches;

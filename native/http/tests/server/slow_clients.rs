@@ -24,7 +24,8 @@ const KIB: usize = 1024;
 #[derive(Clone)]
 pub struct Node {
     pub runtime: Runtime,
-    server: Server,
+    pub server: Server,
+    pub control: Rc<Recorder>,
     pub store: Store,
     pub world: Rc<support::world::World>,
 }
@@ -33,11 +34,11 @@ impl Node {
     pub async fn client(&self) -> Client {
         Client::connect(&self.runtime, self.server.local_address()).await
     }
-    async fn ask(&self, ask: Ask) -> Answer {
+    pub async fn ask(&self, ask: Ask) -> Answer {
         self.client().await.ask(ask).await
     }
     /// Asks for an object, and reads nothing of the reply yet.
-    async fn start_download(&self, target: &'static str) -> Client {
+    pub async fn start_download(&self, target: &'static str) -> Client {
         let client = self.client().await;
         client.send(Ask::new("GET", target).bytes(&client.signer())).await;
         client
@@ -127,17 +128,13 @@ pub fn with_node(connections: u32, body_bytes: usize, test: impl AsyncFnOnce(Nod
             tables: tables(limits),
             logs: std::sync::Arc::default(),
         };
-        let server = Server::start(
-            &runtime,
-            &LinkedStore::without_links(store.clone()),
-            Rc::new(Recorder::default()),
-            options,
-        )
-        .expect("binds");
+        let control = Rc::new(Recorder::default());
+        let server = Server::start(&runtime, &LinkedStore::without_links(store.clone()), control.clone(), options).expect("binds");
         server.open();
         test(Node {
             runtime,
             server,
+            control,
             store,
             world,
         })

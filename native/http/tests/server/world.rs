@@ -7,8 +7,8 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
 use openlake_http::{
-    ClientTls, Control, ControlReply, ControlRequest, ErrorText, HeaderRule, Identity, KeyUse, Limits, NoReply, Server, ServerOptions,
-    SlowRequest, Tables,
+    AbortedResponse, ClientTls, Control, ControlReply, ControlRequest, ErrorText, HeaderRule, Identity, KeyUse, Limits, NoReply, Server,
+    ServerOptions, SlowRequest, Tables,
 };
 use openlake_io::{EngineKind, Runtime};
 use rustls::version::TLS13;
@@ -29,6 +29,7 @@ thread_local! {
 pub struct Recorder {
     pub asked: RefCell<Vec<ControlRequest>>,
     pub slow: RefCell<Vec<SlowRequest>>,
+    pub aborted: RefCell<Vec<AbortedResponse>>,
     pub uses: RefCell<Vec<KeyUse>>,
     /// Of the access log.
     pub lines: RefCell<Vec<String>>,
@@ -74,6 +75,9 @@ impl Control for Recorder {
     }
     fn note_use(&self, key: KeyUse) {
         self.uses.borrow_mut().push(key);
+    }
+    fn note_aborted(&self, response: AbortedResponse) {
+        self.aborted.borrow_mut().push(response);
     }
     fn note_slow(&self, request: SlowRequest) {
         self.slow.borrow_mut().push(request);

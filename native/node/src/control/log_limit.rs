@@ -1,7 +1,8 @@
-//! Rate-limits the node's slow request log to a few lines per second, as an overloaded node has thousands of slow requests. The next line
+//! Rate-limits a kind of log line to a few per second, as an overloaded node has thousands of slow or aborted requests. The next line
 //! reports how many were suppressed.
 
 use openlake_io::Instant;
+use std::fmt::Display;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -18,8 +19,16 @@ pub(crate) struct LogLimit {
 }
 
 impl LogLimit {
+    /// Passes the line to `log`, unless there have been too many.
+    pub(crate) fn write(&self, now: Instant, line: &impl Display, log: impl FnOnce(String)) {
+        match self.admit(now) {
+            None => {}
+            Some(0) => log(line.to_string()),
+            Some(left_out) => log(format!("{line} left_out={left_out}")),
+        }
+    }
     /// Whether a line may be written at `now`; if so, how many were left out before it.
-    pub(crate) fn admit(&self, now: Instant) -> Option<u64> {
+    fn admit(&self, now: Instant) -> Option<u64> {
         let admitted = self.used_until.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |until| {
             let until = Instant(until).max(now.before(EVERY * (AT_ONCE - 1)));
             (until <= now).then(|| until.after(EVERY).0)

@@ -13,7 +13,7 @@ use crate::control::log_limit::LogLimit;
 use crate::control::message::ControlMessage;
 use futures_channel::oneshot;
 use futures_util::future::LocalBoxFuture;
-use openlake_http::{Control, ControlReply, ControlRequest, KeyUse, NoReply, SlowRequest};
+use openlake_http::{AbortedResponse, Control, ControlReply, ControlRequest, KeyUse, NoReply, SlowRequest};
 use openlake_io::{Instant, LineOutput, Runtime};
 use openlake_object::{Requester, Stalls};
 use std::cell::{Cell, RefCell};
@@ -58,6 +58,9 @@ pub(crate) struct ControlShared {
     /// Its threads are the cores, and then the control plane.
     pub stalls: Arc<Stalls>,
     slow_requests: LogLimit,
+    /// Separate, so that clients that hang up cannot hide a failure of the node.
+    aborted_by_clients: LogLimit,
+    aborted_by_node: LogLimit,
     /// The access log; made when its first line comes.
     access_log: OnceLock<Option<LineOutput>>,
 }
@@ -247,11 +250,15 @@ impl Control for ControlPort {
         self.control_plane.log(line);
     }
     fn note_slow(&self, request: SlowRequest) {
-        match self.shared.slow_requests.admit(self.runtime.now()) {
-            None => {}
-            Some(0) => self.control_plane.log(request.to_string()),
-            Some(left_out) => self.control_plane.log(format!("{request} left_out={left_out}")),
-        }
+        let limit = &self.shared.slow_requests;
+        limit.write(self.runtime.now(), &request, |line| self.log(line));
+    }
+    fn note_aborted(&self, response: AbortedResponse) {
+        let limit = match response.cause.is_of_client() {
+            true => &self.shared.aborted_by_clients,
+            false => &self.shared.aborted_by_node,
+        };
+        limit.write(self.runtime.now(), &response, |line| self.log(line));
     }
 }
 

@@ -34,6 +34,8 @@ pub(crate) struct PartReader {
     /// The lookup of the part after it.
     ahead: Option<oneshot::Receiver<FoundPart>>,
     failed: bool,
+    /// It failed because a part is no longer stored.
+    pub has_vanished: bool,
     /// As for [`PayloadReader::open`].
     to_region: bool,
 }
@@ -57,6 +59,7 @@ impl PartReader {
             current: None,
             ahead: None,
             failed: false,
+            has_vanished: false,
             to_region,
         };
         if let Some(range) = reader.ranges.first() {
@@ -125,7 +128,7 @@ impl PartReader {
                         return Some(Ok(piece));
                     }
                     Some(Err(error)) => {
-                        self.failed = true;
+                        (self.failed, self.has_vanished) = (true, reader.has_vanished());
                         return Some(Err(error));
                     }
                     None => (self.index, self.taken, self.current) = (self.index + 1, 0, None),
@@ -140,7 +143,7 @@ impl PartReader {
                 Ok(reader) => self.current = Some(reader),
                 Err(error) => {
                     let number = range.part.number;
-                    self.failed = true;
+                    (self.failed, self.has_vanished) = (true, matches!(error, ReadError::Vanished));
                     return Some(Err(match error {
                         ReadError::Failed(error) => error,
                         ReadError::Vanished => self.operation.unavailable(&format!("part {number} of the object no longer exists")),

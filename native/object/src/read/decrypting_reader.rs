@@ -137,6 +137,9 @@ impl DecryptingReader {
         (self.position, self.chunk) = (position, chunk);
         true
     }
+    pub fn has_vanished(&self) -> bool {
+        self.encrypted.has_vanished
+    }
     pub fn coordinator(&self) -> &Coordinator {
         self.encrypted.coordinator()
     }

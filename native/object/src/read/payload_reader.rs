@@ -80,6 +80,13 @@ impl PayloadReader {
             PayloadReader::Decrypting(_) => None,
         }
     }
+    /// Whether it failed because the version is no longer stored.
+    pub fn has_vanished(&self) -> bool {
+        match self {
+            PayloadReader::Plain(reader) => reader.has_vanished,
+            PayloadReader::Decrypting(reader) => reader.has_vanished(),
+        }
+    }
     pub fn coordinator(&self) -> &Coordinator {
         match self {
             PayloadReader::Plain(reader) => reader.coordinator(),

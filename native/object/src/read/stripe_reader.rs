@@ -31,8 +31,8 @@ const DELIVERED_STRIPES: u64 = 8;
 /// Deliveries in flight, so that drives read the next ones while the first is written.
 const DELIVERIES: usize = 4;
 
-type Pieces = Result<Vec<Bytes>, StoreError>;
-type Placed = Result<DeliveredBlock, StoreError>;
+type Pieces = Result<Vec<Bytes>, ReadError>;
+type Placed = Result<DeliveredBlock, ReadError>;
 
 /// Reads the bytes from `position` to `end`.
 pub(crate) struct StripeReader {
@@ -55,6 +55,8 @@ pub(crate) struct StripeReader {
     /// Deliveries to a client's region, in the order of their bytes.
     deliveries: VecDeque<oneshot::Receiver<Placed>>,
     failed: bool,
+    /// It failed because the version is no longer stored.
+    pub has_vanished: bool,
     /// It was opened for all bytes of the version.
     is_complete: bool,
 }
@@ -77,6 +79,7 @@ impl StripeReader {
             reader: None,
             deliveries: VecDeque::new(),
             failed: false,
+            has_vanished: false,
         }
     }
 
@@ -152,12 +155,20 @@ impl StripeReader {
     /// Waits for what was read ahead first. `None`: nothing was.
     async fn arrive(&mut self) -> Option<Result<(), StoreError>> {
         let (next, hold) = self.ahead.pop_front()?;
-        let pieces = next.await.unwrap_or_else(|_| Err(ended()));
-        self.failed = pieces.is_err();
+        let pieces = next.await.unwrap_or_else(|_| Err(ended())).map_err(|error| self.fail(error));
         Some(pieces.map(|pieces| {
             self.ready = pieces.into();
             self.held_before = std::mem::replace(&mut self.held, hold);
         }))
+    }
+
+    /// Once the first bytes were sent, the read cannot switch to another version.
+    fn fail(&mut self, error: ReadError) -> StoreError {
+        (self.failed, self.has_vanished) = (true, matches!(error, ReadError::Vanished));
+        match error {
+            ReadError::Vanished => StoreError::Unavailable("the version was overwritten while it was being read".to_owned()),
+            ReadError::Failed(error) => error,
+        }
     }
 
     /// The next bytes, if possible in the client's window already, where they belong at `at`.
@@ -178,8 +189,8 @@ impl StripeReader {
                 // The end, or a replicated version.
                 return self.next().await.map(|next| next.map(Piece::Bytes));
             };
-            let piece = next.await.unwrap_or_else(|_| Err(ended())).map(Piece::There);
-            self.failed = piece.is_err();
+            let placed = next.await.unwrap_or_else(|_| Err(ended()));
+            let piece = placed.map(Piece::There).map_err(|error| self.fail(error));
             self.taken += piece.as_ref().map_or(0, Piece::length);
             return Some(piece);
         }
@@ -203,7 +214,7 @@ impl StripeReader {
             let (sender, receiver) = oneshot::channel();
             self.version.operation.coordinator.runtime.spawn(async move {
                 // The reader may have been dropped.
-                let _ = sender.send(delivery.run().await.map_err(lost_on_the_way));
+                let _ = sender.send(delivery.run().await);
             });
             self.deliveries.push_back(receiver);
         }
@@ -218,7 +229,7 @@ impl StripeReader {
             let (version, moved) = (self.version.clone(), self.moved.get_or_insert_default().clone());
             version.operation.deadline.restart();
             self.version.operation.coordinator.runtime.spawn(async move {
-                let pieces = moved_version::read(&version, &moved, first, length).await.map_err(lost_on_the_way);
+                let pieces = moved_version::read(&version, &moved, first, length).await;
                 // If the reader is gone, the bytes are not needed.
                 let _ = sender.send(pieces);
             });
@@ -308,16 +319,8 @@ impl StripeReader {
     }
 }
 
-fn ended() -> StoreError {
-    StoreError::Unavailable("the runtime is shutting down".to_owned())
-}
-
-/// Once the first bytes were sent, the read cannot switch to another version.
-fn lost_on_the_way(error: ReadError) -> StoreError {
-    match error {
-        ReadError::Vanished => StoreError::Unavailable("the version was overwritten while it was being read".to_owned()),
-        ReadError::Failed(error) => error,
-    }
+fn ended() -> ReadError {
+    ReadError::Failed(StoreError::Unavailable("the runtime is shutting down".to_owned()))
 }
 
 /// The whole payload of a version as one piece.

@@ -109,6 +109,14 @@ impl ObjectBody {
         let place = self.place.as_mut().filter(|place| place.bytes > 0);
         place.map(|place| place.lease_to(Client::Reads)).unwrap_or_default()
     }
+    /// Whether it failed because the version is no longer stored.
+    pub fn has_vanished(&self) -> bool {
+        match &self.source {
+            Source::Payload(reader) => reader.has_vanished(),
+            Source::Parts(reader) => reader.has_vanished,
+            Source::Empty | Source::Remote(_) => false,
+        }
+    }
     /// The location of the bytes, if they are an entire single-part object and none was consumed yet.
     pub fn stored(&self) -> Option<StoredBytes> {
         match &self.source {

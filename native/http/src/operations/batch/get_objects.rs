@@ -110,7 +110,7 @@ impl Batch<'_> {
             .borrow_mut()
             .add(DataPath::Direct, transfer.response.mapped_bytes);
         // A response that a failed read cut off is counted by its status.
-        if report.has_server_error && sent != Err(SendError::Content) {
+        if report.has_server_error && !sent.as_ref().is_err_and(SendError::is_of_content) {
             state.counters.count_error(RequestKind::GetObjects);
         }
         (sent, report)

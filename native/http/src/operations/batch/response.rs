@@ -216,6 +216,9 @@ impl<R: ObjectReader> ObjectReader for ChecksummingReader<'_, R> {
         }
         is_rewound
     }
+    fn has_vanished(&self) -> bool {
+        self.reader.has_vanished()
+    }
     fn lease(&mut self) -> Weak<MemoryLease> {
         self.pause.lease(std::slice::from_mut(&mut self.reader))
     }
