@@ -9,7 +9,6 @@ use openlake_object::{
 };
 use std::future::Future;
 use std::rc::{Rc, Weak};
-use std::time::Duration;
 
 const SIGNER_SETTING: &str = "signer";
 /// Clients cannot use buckets whose names begin with this.
@@ -47,10 +46,6 @@ pub trait ObjectReader {
     /// If it was opened for a direct read and has no bytes of its own: where they are, with grants for `bearer`.
     fn shard_maps(&self, _bearer: Bearer) -> Option<Vec<ShardMap>> {
         None
-    }
-    /// How long it waited for memory before the first read.
-    fn memory_wait(&self) -> Duration {
-        Duration::ZERO
     }
     /// On which terms it has its memory.
     fn lease(&mut self) -> Weak<MemoryLease> {
@@ -219,9 +214,6 @@ impl ObjectReader for ObjectBody {
     }
     fn shard_maps(&self, bearer: Bearer) -> Option<Vec<ShardMap>> {
         ObjectBody::shard_maps(self, bearer)
-    }
-    fn memory_wait(&self) -> Duration {
-        ObjectBody::memory_wait(self)
     }
     fn lease(&mut self) -> Weak<MemoryLease> {
         ObjectBody::lease(self)

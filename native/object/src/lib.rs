@@ -57,6 +57,7 @@ pub use body::checksum_kind::ChecksumKind;
 pub use body::encryption::{AskedEncryption, CustomerKey, NewEncryption};
 pub use body::held_memory::HeldMemory;
 pub use body::lease::{MemoryLease, Revoked};
+pub use body::memory_waits::MemoryWaits;
 pub use body::stored::StoredBytes;
 pub use body::stream::{Body, DirectBody, Finish, SpareMemory};
 pub use body::wrapping_keys::{KMS_KEY_NOT_FOUND, KeyService, ServiceKey, WantedKey};

@@ -24,7 +24,6 @@ use openlake_object::{
     Bearer, Body, BodyError, CustomerKey, DataKey, DirectBody, EtagAlgorithm, Finish, MemoryLease, Metadata, NewEncryption, SpareMemory,
 };
 use std::rc::Weak;
-use std::time::Duration;
 
 /// Bytes that are hashed in one slice of bulk work.
 const SLICE_BYTES: usize = 64 << 10;
@@ -266,9 +265,6 @@ impl Body for Payload<'_> {
     }
     fn direct(&mut self) -> Option<&mut dyn DirectBody> {
         self.can_be_direct().then_some(self)
-    }
-    fn note_memory_wait(&mut self, waited: Duration) {
-        self.input.memory += waited;
     }
     fn use_lease(&mut self, lease: Weak<MemoryLease>) {
         self.input.use_lease(lease);

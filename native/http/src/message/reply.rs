@@ -2,9 +2,7 @@
 
 use crate::message::data_path::DataPath;
 use crate::message::short_text::ShortBytes;
-use crate::objects::ObjectReader;
 use bytes::Bytes;
-use std::time::Duration;
 
 /// Where a reply's body comes from.
 pub(crate) enum Content<R> {
@@ -115,16 +113,6 @@ impl<R> Reply<R> {
         self.lines.clear();
         self.lines.extend_from_slice(&head);
         std::mem::take(&mut self.lines).into()
-    }
-}
-
-impl<R: ObjectReader> Reply<R> {
-    /// How long the body waited for memory.
-    pub(crate) fn memory_wait(&self) -> Duration {
-        match &self.content {
-            Content::Stream { reader, .. } => reader.memory_wait(),
-            _ => Duration::ZERO,
-        }
     }
 }
 

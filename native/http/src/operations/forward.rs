@@ -195,7 +195,6 @@ pub(crate) async fn read_whole<O: Objects>(
 async fn take_memory<O: Objects>(state: &ServerState<O>, payload: &mut Payload<'_>, bytes: u64) -> Result<Option<HeldMemory>, Failure> {
     let memory = state.objects.hold_memory(bytes).await?;
     if let Some(memory) = &memory {
-        payload.note_memory_wait(memory.waited());
         payload.use_lease(memory.lease.clone());
     }
     Ok(memory)

@@ -98,7 +98,11 @@ pub(super) async fn serve_request<O: Objects>(
     requester.began.set(started);
     let writer = (!matches!(head.method, "GET" | "HEAD")).then(|| requester.clone());
     let mut batch = None;
-    let (kind, outcome) = on_behalf_of(writer, pin!(answer(state, &settings, &head, id, input, excess, &mut batch))).await;
+    let memory_waits = input.memory_waits.clone();
+    let (kind, outcome) = {
+        let answer = pin!(answer(state, &settings, &head, id, input, excess, &mut batch));
+        memory_waits.measure(on_behalf_of(writer, answer)).await
+    };
     // A transfer over queue pairs is counted where it ends.
     if head.header(RDMA_TOKEN).is_some() && Step::of(&settings, &head) != Some(Step::Ready) {
         state.counters.rdma.count(&outcome);
@@ -128,17 +132,16 @@ pub(super) async fn serve_request<O: Objects>(
     log.describe(&reply, input, state.runtime.now().since(started));
     let (status, mut response_bytes, operation) = (reply.status, reply.body_bytes(), std::mem::take(&mut reply.operation));
     let reply_path = reply.path;
-    let mut memory = input.memory + reply.memory_wait();
     output.sending.set(Duration::ZERO);
     let common = common_lines(state, id, close);
     // After a small reply, one system call can send it and wait for the next request.
     output.set_write_behind(!close && input.is_done() && batch.is_none() && response_bytes <= WRITE_BEHIND_BYTES as u64);
     let sent = match batch {
-        None => output.send(reply, &common).await,
+        None => memory_waits.measure(pin!(output.send(reply, &common))).await,
         Some(batch) => {
-            let (sent, report) = Box::pin(batch.send(state, &settings, output, reply.head(&common))).await;
+            let send = Box::pin(batch.send(state, &settings, output, reply.head(&common)));
+            let (sent, report) = memory_waits.measure(send).await;
             response_bytes = report.body_bytes;
-            memory += report.memory_wait;
             log.entries = report.entries;
             sent
         }
@@ -163,7 +166,7 @@ pub(super) async fn serve_request<O: Objects>(
     let times = Times {
         total: ended.since(started),
         receiving: input.pace.waited,
-        memory,
+        memory: memory_waits.take(),
         sending: output.sending.get(),
     };
     let limit = Duration::from_millis(settings.tables.limits.slow_request_ms.into());

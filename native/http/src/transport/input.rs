@@ -17,7 +17,7 @@ use crate::transport::timer::Timer;
 use bytes::Bytes;
 use openlake_io::chunked::{ChunkDecoder, Event, Malformed};
 use openlake_io::{AlignedBuffer, Elapsed, Instant, Runtime};
-use openlake_object::MemoryLease;
+use openlake_object::{MemoryLease, MemoryWaits};
 use std::cell::Cell;
 use std::io;
 use std::pin::pin;
@@ -89,8 +89,8 @@ pub(crate) struct Input {
     pub pace: Pace,
     /// On which terms the current body has its memory.
     lease: Weak<MemoryLease>,
-    /// How long the body waited for memory.
-    pub memory: Duration,
+    /// Of the current request.
+    pub memory_waits: Rc<MemoryWaits>,
     /// The caller of the current request.
     pub sender: Sender,
     /// Whether a log needs `sender`.
@@ -115,7 +115,7 @@ impl Input {
             path: DataPath::Http,
             pace: Pace::default(),
             lease: Weak::new(),
-            memory: Duration::ZERO,
+            memory_waits: Rc::default(),
             sender: Sender::default(),
             wants_sender: false,
         }
@@ -179,7 +179,7 @@ impl Input {
 
     /// Prepares for the body of the head that was just read.
     pub(crate) fn begin_body(&mut self, framing: Framing, expects_continue: bool) {
-        (self.body_bytes, self.path, self.memory) = (0, DataPath::Http, Duration::ZERO);
+        (self.body_bytes, self.path) = (0, DataPath::Http);
         self.sender = Sender::default();
         self.pace = Pace::new(self.timer.body_timeout.get());
         self.lease = Weak::new();

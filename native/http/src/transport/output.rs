@@ -101,10 +101,9 @@ impl Output {
         } else {
             STALL
         };
-        let _ = self
-            .timer
-            .limit(self.runtime.now().after(timeout), self.stream.socket().flush())
-            .await;
+        let began = self.runtime.now();
+        let _ = self.timer.limit(began.after(timeout), self.stream.socket().flush()).await;
+        self.sending.update(|time| time + self.runtime.now().since(began));
     }
 
     /// Sends `head` and bytes that cannot be read again. If the client pauses, `on_pause` returns the lease on their memory.

@@ -10,7 +10,6 @@ use futures_util::future::LocalBoxFuture;
 use openlake_checksum::Algorithm;
 use openlake_encryption::{CHUNK_BYTES, DataKey, TAG_BYTES, encrypted_length};
 use std::rc::Weak;
-use std::time::Duration;
 
 /// Encrypts another body.
 pub(crate) struct EncryptedBody<'body> {
@@ -90,9 +89,6 @@ impl Body for EncryptedBody<'_> {
     }
     fn want_checksum(&mut self, named: Option<Algorithm>) -> Result<(), BodyError> {
         self.plain.want_checksum(named)
-    }
-    fn note_memory_wait(&mut self, waited: Duration) {
-        self.plain.note_memory_wait(waited);
     }
     fn use_lease(&mut self, lease: Weak<MemoryLease>) {
         self.plain.use_lease(lease);

@@ -3,11 +3,10 @@
 use crate::body::lease::{Client, MemoryLease};
 use crate::body::memory::Hold;
 use std::rc::Weak;
-use std::time::Duration;
 
 /// Part of the memory for bodies. Dropping it gives it back.
 pub struct HeldMemory {
-    hold: Hold,
+    _hold: Hold,
     /// On which terms the client that sends the body has it.
     pub lease: Weak<MemoryLease>,
 }
@@ -15,14 +14,10 @@ pub struct HeldMemory {
 impl HeldMemory {
     pub(crate) fn new(mut hold: Hold) -> HeldMemory {
         let lease = hold.lease_to(Client::Sends);
-        HeldMemory { hold, lease }
+        HeldMemory { _hold: hold, lease }
     }
     pub(crate) fn without_lease(hold: Hold) -> HeldMemory {
         let lease = Weak::new();
-        HeldMemory { hold, lease }
-    }
-    /// How long it took to get it.
-    pub fn waited(&self) -> Duration {
-        self.hold.waited
+        HeldMemory { _hold: hold, lease }
     }
 }

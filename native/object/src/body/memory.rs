@@ -6,6 +6,7 @@
 //! A download that resumes after a pause cannot be refused any more, so once it is overdue it may take that reserve, ahead of the queue.
 
 use crate::body::lease::{Client, MemoryLease, MemoryLeases};
+use crate::body::memory_waits::MemoryWait;
 use futures_channel::oneshot;
 use openlake_io::Runtime;
 use std::cell::{Cell, RefCell};
@@ -50,8 +51,6 @@ struct Waiting {
 pub(crate) struct Hold {
     budget: Rc<BodyBudget>,
     pub bytes: usize,
-    /// How long it took to get it.
-    pub waited: Duration,
     usage: Usage,
     lease: Option<Rc<MemoryLease>>,
 }
@@ -164,16 +163,12 @@ impl BodyBudget {
         } else {
             self.waiting.borrow_mut().push_back(waiter);
         }
-        let _look = LookAgain(self);
+        let (_look, _wait) = (LookAgain(self), MemoryWait::begin(runtime));
         let began = runtime.now();
         loop {
             let left = timeout.saturating_sub(runtime.now().since(began));
             match runtime.timeout(left.min(MAKE_ROOM_EVERY), &mut hold).await {
-                Ok(hold) => {
-                    let mut hold = hold.ok()?;
-                    hold.waited = runtime.now().since(began);
-                    return Some(hold);
-                }
+                Ok(hold) => return hold.ok(),
                 Err(_) if left <= MAKE_ROOM_EVERY => return None,
                 Err(_) => self.leases.make_room(runtime.now(), bytes.min(self.bytes / 2)),
             }
@@ -193,7 +188,6 @@ impl BodyBudget {
         Some(Hold {
             budget,
             bytes,
-            waited: Duration::ZERO,
             usage: Usage::Other,
             lease: None,
         })
@@ -244,7 +238,6 @@ impl Hold {
         drop(Hold {
             budget: self.budget.clone(),
             bytes: given_back,
-            waited: Duration::ZERO,
             usage: self.usage,
             lease: self.lease.take(),
         });

@@ -14,7 +14,6 @@ use openlake_encryption::DataKey;
 use openlake_peer::Bearer;
 use std::any::Any;
 use std::rc::{Rc, Weak};
-use std::time::Duration;
 
 /// What is known of a body after all of it was read and verified.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -84,8 +83,6 @@ pub trait Body {
     fn direct(&mut self) -> Option<&mut dyn DirectBody> {
         None
     }
-    /// Reports how long the body waited for memory.
-    fn note_memory_wait(&mut self, _waited: Duration) {}
     /// Passes the lease on its memory. Bodies that wait for a client must honor it.
     fn use_lease(&mut self, _lease: Weak<MemoryLease>) {}
     /// Lets a large body keep bytes that it has returned, as far as the memory budget has room to spare.

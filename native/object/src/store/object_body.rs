@@ -100,10 +100,6 @@ impl ObjectBody {
     pub fn unlock(&mut self, key: &CustomerKey) -> bool {
         self.opening.as_ref().is_none_or(|opening| opening.unlock(key))
     }
-    /// How long it waited for memory.
-    pub fn memory_wait(&self) -> Duration {
-        self.place.as_ref().map_or(Duration::ZERO, |place| place.waited)
-    }
     /// The lease on its memory, which applies to a client that reads slowly.
     pub fn lease(&mut self) -> Weak<MemoryLease> {
         let place = self.place.as_mut().filter(|place| place.bytes > 0);

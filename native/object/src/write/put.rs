@@ -84,7 +84,6 @@ pub(crate) async fn receive_body(operation: &Rc<Operation>, write_id: WriteId, b
         None
     } else {
         let mut place = operation.coordinator.admit(needed_to_store(operation, length)).await?;
-        body.note_memory_wait(place.waited);
         body.use_lease(place.lease_to(Client::Sends));
         Some(place)
     };

@@ -5,7 +5,7 @@ use crate::logs::record::{Described, EntryRecord};
 use crate::message::data_path::DataPath;
 use crate::message::reply::Reply;
 use crate::metrics::kind::RequestKind;
-use crate::objects::{ObjectReader, Objects};
+use crate::objects::Objects;
 use crate::operations::batch::entry::{Shared, next_piece};
 use crate::operations::batch::response::{Pause, Response};
 use crate::operations::batch::window::{Outcome, Window};
@@ -18,7 +18,6 @@ use crate::transport::output::{Output, SendError};
 use bytes::Bytes;
 use openlake_object::Versioning;
 use std::cell::Cell;
-use std::time::Duration;
 
 const FORMAT: ListFormat = ListFormat {
     max_entries: 1000,
@@ -39,8 +38,6 @@ pub(crate) struct Batch<'r> {
 #[derive(Default)]
 pub(crate) struct BatchReport {
     pub body_bytes: u64,
-    /// The longest wait of an entry. The waits overlap.
-    pub memory_wait: Duration,
     /// Every entry that the client may have received, if a log needs them.
     pub entries: Vec<EntryRecord>,
     has_server_error: bool,
@@ -179,10 +176,7 @@ impl<O: Objects> Transfer<'_, O> {
     /// Adds an entry to the report, and returns its status.
     fn record(&mut self, entry: &Entry, outcome: &Outcome<O::Reader>) -> u16 {
         let (status, error, denied) = match outcome {
-            Ok(opened) => {
-                self.report.memory_wait = self.report.memory_wait.max(opened.reader.memory_wait());
-                (opened.status, "", "")
-            }
+            Ok(opened) => (opened.status, "", ""),
             Err(failure) => (self.settings.error_content(failure).status, failure.code, failure.denied),
         };
         self.report.has_server_error |= status >= 500;

@@ -47,11 +47,13 @@ fn a_slow_client_keeps_its_memory_until_others_need_it() {
         assert_eq!((slowest.get(), slow.get(), fast.get()), (None, None, None));
         let mut holds = Vec::new();
         for (waits_ms, gone) in [(500..=500, [true, false, false]), (500..=1000, [true, true, false])] {
+            let began = runtime.now();
             let hold = budget
                 .admit(&runtime, MIB, Duration::from_secs(5))
                 .await
                 .expect("somebody makes room");
-            assert!(waits_ms.contains(&hold.waited.as_millis()), "{:?}", hold.waited);
+            let waited = runtime.now().since(began);
+            assert!(waits_ms.contains(&waited.as_millis()), "{waited:?}");
             assert_eq!([&slowest, &slow, &fast].map(|client| client.get().is_some()), gone);
             holds.push(hold);
         }
