@@ -48,6 +48,9 @@ export function partitioned(members: readonly Member[]): Member[] {
   return counted.toSorted((left, right) => right.cuts - left.cuts).map(({ member }) => member);
 }
 
+/** A full link loses pings, so its node is unreachable now and then. */
+const isNamed = (drive: Drive, entry: SlowMember): boolean => drive.isVoting || causeOf(entry) === 'Link';
+
 function assessMember(observed: Observation, places: readonly Place[], listed: readonly SlowMember[]): Member {
   const { id, address, linkFailure, failure, isCurrent } = observed;
   const isGone = linkFailure !== undefined && failure !== undefined;
@@ -58,8 +61,6 @@ function assessMember(observed: Observation, places: readonly Place[], listed: r
   const drives = [...places, ...unused]
     .toSorted((left, right) => left.index - right.index)
     .map((place) => withSlowness(assessDrive(place, observed), listed));
-  // A full link loses pings, so its node is unreachable now and then.
-  const isNamed = (drive: Drive, entry: SlowMember): boolean => drive.isVoting || causeOf(entry) === 'Link';
   const slow = listed.filter((entry) => drives.some((drive) => isNamed(drive, entry) && slownessOf(drive.facts, listed) === entry));
   const state = stateOf(linkFailure, report, { drives, slow });
   const status = {

@@ -57,6 +57,10 @@ function clientAt(address: string): S3Client {
 
 async function writeAndRead(client: S3Client, Key: string): Promise<void> {
   await client.send(new PutObjectCommand({ Bucket, Key, Body }));
+  await read(client, Key);
+}
+
+async function read(client: S3Client, Key: string): Promise<void> {
   const reply = await client.send(new GetObjectCommand({ Bucket, Key }));
   assert.ok(Body.equals((await reply.Body?.transformToByteArray()) ?? Buffer.alloc(0)));
 }
@@ -229,6 +233,16 @@ test('no transfer of the library fails if the network begins to drop large packe
   await awaitMtuNamed();
   await awaitRelayedOn('manage', addresses.member);
   await awaitDirectOn('manage', { under: outsider.under, least: 0.98 });
+  await repairMtu();
+});
+
+test('no request of a client without retries fails if the network begins to drop large packets between nodes', async () => {
+  await writeAndRead(clientAt(last.address), 'before the drops');
+  await awaitRelayedOn('storage', addresses.storage);
+  const clients = machines.map(({ address }) => clientAt(address));
+  for (const machine of machines) machine.dropLarge(STORAGE.IPv4);
+  await Promise.all(clients.flatMap((client, index) => [writeAndRead(client, `dropped/${index}`), read(client, 'before the drops')]));
+  await awaitMtuNamed();
   await repairMtu();
 });
 

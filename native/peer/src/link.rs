@@ -103,6 +103,8 @@ pub struct PeerConnection {
     node: u32,
     pub address: SocketAddr,
     avoidance: RefCell<Option<Avoidance>>,
+    /// When a connection on the storage network last fell silent.
+    storage_lost_at: Cell<Option<Instant>>,
     since: Instant,
     line: RefCell<Option<Rc<Line>>>,
     /// The peer does not answer pings.
@@ -138,6 +140,7 @@ impl PeerConnection {
             node,
             address,
             avoidance: RefCell::default(),
+            storage_lost_at: Cell::default(),
             since: shared.runtime.now(),
             line: RefCell::default(),
             silent: Cell::new(false),

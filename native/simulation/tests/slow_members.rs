@@ -1,8 +1,8 @@
 //! A slow member costs no more than a dead one, is named, and never costs durability silently.
 
-use crate::read_costs::scene::{KIB, LIMIT, MIB, Object, PRODUCTION, Scene, read, target};
+use crate::read_costs::scene::{BUCKET, KIB, LIMIT, MIB, Object, PRODUCTION, Scene, read, target};
 use futures_util::future::join_all;
-use openlake_object::{Bearer, HealStatus, Purpose, Range, SlowCause};
+use openlake_object::{Bearer, HealStatus, Purpose, Range, SlowCause, Versioning};
 use openlake_simulation::operator::{Operator, PASS, Step};
 use openlake_simulation::random::Random;
 use openlake_simulation::shape::Shape;
@@ -150,6 +150,19 @@ fn a_slow_drive_costs_no_more_than_a_dead_one() {
 }
 
 #[test]
+fn a_write_to_a_versioned_bucket_does_not_wait_for_a_slow_member() {
+    let mut work = Workload::on(PRODUCTION);
+    let enabled = work
+        .scene
+        .on(0, async |store, _| store.catalog.set_versioning(BUCKET, Versioning::Enabled).await);
+    enabled.expect("versioning");
+    work.scene.bucket = work.scene.on(0, async |store, _| store.bucket(BUCKET).await).expect("the bucket");
+    work.make_slow(SlowCause::Node);
+    let [.., small_put, _] = work.medians();
+    assert!(small_put < Duration::from_millis(20), "{small_put:?}");
+}
+
+#[test]
 fn a_starved_node_is_named_in_an_idle_cluster() {
     let mut work = Workload::on(PRODUCTION);
     work.scene.cluster.set_slow(SLOW, Some(SlowCause::Node));
@@ -172,7 +185,6 @@ fn a_slow_node_is_used_at_once_when_another_one_fails_also_under_a_minimal_quoru
         work.scene.cluster.run_for(Duration::from_millis(10));
         work.put(SOUND[0], "small one", 4 * KIB);
         work.put(SOUND[1], "large one", LARGE_BYTES);
-        // Before healing could have supplied them.
         work.scene.cluster.run_for(Duration::from_millis(400));
         let drives = work.scene.cluster.open_drives(SLOW);
         let keys = drives.iter().map(|drive| drive.status().keys).min();

@@ -80,6 +80,8 @@ impl Probes {
             read_runs(&self.io, &staged.extents.to_vec(), 0, length).await;
         }
         self.volume.forget_staged(write_id);
+        drop(staged);
+        self.volume.release_returned();
         result
     }
 

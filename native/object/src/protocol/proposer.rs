@@ -156,7 +156,7 @@ impl Proposer {
         let index = self.rounds.len();
         let round = Round::new(proposal, own, held, operation.quorum.slots());
         let targets = round.targets();
-        let slow = if own && round.proposal.is_inline() {
+        let slow = if round.proposal.is_inline() {
             operation.slots_to_leave_out(targets)
         } else {
             0

@@ -133,12 +133,15 @@ impl Gather {
         self.shards.extend(shard.map(|shard| (slot, shard)));
         true
     }
-    /// Asks all slots. Once W have answered, the others only get a while.
+    /// Asks all slots. Once W have answered, the others only get a while, and slow ones none.
     pub async fn all(operation: &Rc<Operation>) -> Gather {
         let mut gather = Gather::new(operation, Want::Heads);
         gather.ask_more(usize::MAX);
         while !gather.is_idle() {
             let enough = gather.answers.len() >= operation.quorum.write();
+            if enough && gather.asked & gather.unheard() & !operation.slow_slots() == 0 {
+                break;
+            }
             let wait = if enough {
                 operation.hedge_delay() * STRAGGLER_FACTOR
             } else {

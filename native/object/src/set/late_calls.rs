@@ -86,9 +86,9 @@ impl LateCalls {
             return false;
         }
         score.due = now.after(REPORT_INTERVAL);
-        // If most slots are late, the cause is the load, or this node.
+        // If many slots are late, the cause is the load, or this node.
         let suspects = series.scores.iter().filter(|score| score.value >= SUSPECT_SCORE).count();
-        2 * suspects <= call.slots
+        suspects <= 1.max(call.slots / 4)
     }
 }
 
@@ -136,6 +136,8 @@ mod tests {
             reported(|slot, at_ms| Some(if slot == 5 && at_ms % 1000 < 80 { 50 } else { 1 })),
             [0; 0]
         );
-        assert_eq!(reported(|_, at_ms| Some(if at_ms < 5_000 { 1 } else { 100 })), [0; 0]);
+        let all_from_half_time = |duration_ms| reported(|_, at_ms| Some(if at_ms < 5_000 { 1 } else { duration_ms }));
+        assert_eq!(all_from_half_time(50), [0; 0]);
+        assert_eq!(all_from_half_time(500).len(), 4, "only the first very late calls");
     }
 }

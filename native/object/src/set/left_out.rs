@@ -2,7 +2,7 @@
 
 use crate::set::coordinator::Coordinator;
 use crate::set::quorum::Quorum;
-use crate::set::slot_mask::{SlotMask, bit};
+use crate::set::slot_mask::{SlotMask, bit, count};
 use openlake_peer::{SetLayout, SlotId};
 
 /// The `slow` ones of `slots`, if the others are a default write quorum. Otherwise none: a write would wait for some of them anyway.
@@ -10,7 +10,9 @@ pub(crate) fn dispensable(coordinator: &Coordinator, set: &SetLayout, slots: Slo
     if slow & slots == 0 {
         return 0;
     }
-    let sound = (0..set.slots.len() as u8).filter(|slot| slots & !slow & bit(*slot) != 0 && takes_writes(coordinator, set, *slot));
+    let takes_writes = |id| coordinator.slots.is_reachable(id) && coordinator.slot_health.may_take_writes(id);
+    let sound =
+        (0..set.slots.len() as u8).filter(|slot| slots & !slow & bit(*slot) != 0 && takes_writes(SlotId { set: set.id, slot: *slot }));
     if sound.count() >= Quorum::of(set).default_write() {
         slow & slots
     } else {
@@ -18,8 +20,8 @@ pub(crate) fn dispensable(coordinator: &Coordinator, set: &SetLayout, slots: Slo
     }
 }
 
-/// Whether a slot's healing waits for the end of its slowness, because it would use up what the slot can do. It does not if another slot
-/// is unavailable: then the set needs every shard.
+/// Whether a slot's healing waits for the end of its slowness, as that of a dead one waits for its return. Healing would use up what the
+/// slot can do, and clients' writes need that if another slot fails. Slow slots that no write can leave out are healed as usual.
 pub(crate) fn awaits_recovery(coordinator: &Coordinator, slot: SlotId) -> bool {
     if !coordinator.slot_health.slow_members().may_have_any() {
         return false;
@@ -27,12 +29,6 @@ pub(crate) fn awaits_recovery(coordinator: &Coordinator, slot: SlotId) -> bool {
     let layout = coordinator.slots.layout();
     layout.sets.iter().find(|set| set.id == slot.set).is_some_and(|set| {
         let slow = coordinator.slot_health.slow_slots(set, None);
-        dispensable(coordinator, set, SlotMask::MAX, slow) & bit(slot.slot) != 0
-            && (0..set.slots.len() as u8).all(|other| slow & bit(other) != 0 || takes_writes(coordinator, set, other))
+        slow & bit(slot.slot) != 0 && count(slow) + Quorum::of(set).default_write() <= set.slots.len()
     })
-}
-
-fn takes_writes(coordinator: &Coordinator, set: &SetLayout, slot: u8) -> bool {
-    let id = SlotId { set: set.id, slot };
-    coordinator.slots.is_reachable(id) && coordinator.slot_health.may_take_writes(id)
 }

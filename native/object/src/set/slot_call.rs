@@ -15,6 +15,19 @@ use openlake_peer::{CallError, Fence, SlotId, Urgency};
 /// How often a request is sent again because a node knows a newer bucket revision.
 const FENCE_RETRIES: u32 = 4;
 
+/// Whether a second execution changes nothing. Staging writes the same bytes to the same place.
+fn is_repeatable(request: &Request) -> bool {
+    matches!(
+        request,
+        Request::Read { .. }
+            | Request::ReadMany { .. }
+            | Request::Blocks { .. }
+            | Request::List { .. }
+            | Request::Scan { .. }
+            | Request::Stage(_)
+    )
+}
+
 /// The parts of an operation that a call needs.
 #[derive(Clone, Copy)]
 pub(crate) struct Caller<'operation> {
@@ -54,9 +67,9 @@ impl<'operation> Caller<'operation> {
 
     /// Asks a slot, within a share of the operation's time. If its node knows a newer bucket revision (`Behind`), reads the bucket's record
     /// again and sends the request under the new one. It also resends after a seal, and under a later placement epoch. The drive did not
-    /// execute the first request, so this is no repetition.
+    /// execute the first request, so this is no repetition. Only one that is safe to repeat is, once, if its link has changed networks.
     pub(super) async fn ask(&self, slot: u8, request: &Request) -> Result<Answer, CallError> {
-        let (mut retries, mut seals) = (0, 0);
+        let (mut retries, mut seals, mut was_rerouted) = (0, 0, false);
         loop {
             let (fence, route) = (self.fence(), self.router.route(request));
             let result = self.call_once(slot, fence, route, request).await;
@@ -74,6 +87,12 @@ impl<'operation> Caller<'operation> {
                 (Ok(Answer::Sealed), _) => {
                     seals += 1;
                     Box::pin(self.router.waits_for_seal(self.coordinator, self.deadline, seals - 1)).await
+                }
+                (Err(_), _) if !was_rerouted => {
+                    let Some(mesh) = self.coordinator.slots.mesh() else { return result };
+                    // Other requests wait too, so that their callers find the link up when they try again.
+                    was_rerouted = Box::pin(mesh.await_reroute(self.slot_id(slot))).await;
+                    was_rerouted && is_repeatable(request)
                 }
                 _ => false,
             };

@@ -18,7 +18,7 @@ const BACKFILLING_FOR: Duration = Duration::from_secs(2);
 /// record that cannot be committed.
 const FULL_FOR: Duration = Duration::from_secs(1);
 
-/// How long writes and healing do not count on a drive that has failed, when they decide whether to do without slow ones.
+/// How long writes do not count on a drive that has failed, when they decide whether to do without slow ones.
 const FAILED_FOR: Duration = Duration::from_secs(10);
 
 /// One core's observations of slots, each with an expiry time.

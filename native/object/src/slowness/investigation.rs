@@ -18,6 +18,10 @@ use std::time::Duration;
 
 /// As many as a call of a large GET or PUT has.
 const PROBE_BLOCKS: usize = 4;
+/// A very slow member is late with this too, and a full probe would take much of what it can do for clients.
+const LIGHT_PROBE_BYTES: usize = 32 << 10;
+/// A light probe that takes less proves nothing.
+const VERY_SLOW: Duration = Duration::from_millis(40);
 const TIMEOUT: Duration = Duration::from_secs(1);
 /// A probe that is prompt whatever the others take has returned by then, and needs none.
 const HEAD_START: Duration = Duration::from_millis(5);
@@ -38,8 +42,18 @@ impl Investigation<'_> {
     pub async fn run(&self, is_relapse: bool) -> bool {
         let runtime = &self.coordinator.runtime;
         let (mut case, mut announced_at, block) = (Case::open(runtime.now(), is_relapse), None, self.random_block());
+        let light = vec![Block::new(block.bytes.slice(..LIGHT_PROBE_BYTES))];
+        let (light, full) = (
+            Chunk { blocks: light },
+            Chunk {
+                blocks: vec![block; PROBE_BLOCKS],
+            },
+        );
         for turn in self.coordinator.node as usize.. {
-            let round = self.round(&block, turn).await;
+            let round = match self.round(&light, turn).await {
+                Some(round) if !round.seems_late() || round.probe < VERY_SLOW => self.round(&full, turn).await,
+                late_or_down => late_or_down,
+            };
             let judgement = case.note(round.as_ref().map(Round::finding), runtime.now());
             let pause = match judgement {
                 _ if self.is_needless() => break,
@@ -85,14 +99,14 @@ impl Investigation<'_> {
     }
 
     /// `None`: the suspect does not answer.
-    async fn round(&self, block: &Block, turn: usize) -> Option<Round> {
+    async fn round(&self, chunk: &Chunk, turn: usize) -> Option<Round> {
         let (coordinator, layout) = (self.coordinator, self.coordinator.slots.layout());
         let set = layout.sets.iter().find(|set| set.id == self.slot.set)?;
         let id = |slot: u8| SlotId { slot, ..self.slot };
         let is_reachable = |slot| coordinator.slots.is_reachable(id(slot));
         let others = references(set, self.slot.slot, coordinator.node, turn, is_reachable);
-        let probe_others = || join_all(others.iter().map(|(slot, _)| self.probe(id(*slot), block)));
-        let (probe, head_start) = (pin!(self.probe(self.slot, block)), pin!(coordinator.runtime.sleep(HEAD_START)));
+        let probe_others = || join_all(others.iter().map(|(slot, _)| self.probe(id(*slot), chunk)));
+        let (probe, head_start) = (pin!(self.probe(self.slot, chunk)), pin!(coordinator.runtime.sleep(HEAD_START)));
         let (probe, times) = match select(probe, head_start).await {
             Either::Left((probe, _)) if probe.is_none_or(is_surely_prompt) => (probe, Vec::new()),
             Either::Left((probe, _)) => (probe, probe_others().await),
@@ -112,17 +126,15 @@ impl Investigation<'_> {
     }
 
     /// The time that it took, or the timeout. `None`: the slot is down, or has failed.
-    async fn probe(&self, slot: SlotId, block: &Block) -> Option<Duration> {
+    async fn probe(&self, slot: SlotId, chunk: &Chunk) -> Option<Duration> {
         let coordinator = self.coordinator;
         let request = Request::Probe(StagePart {
             key: Key::new(RESERVED_BUCKET, Space::Object, Bytes::new()),
             write_id: coordinator.new_write_id(),
             block_shift: BLOCK_SHIFT,
-            shard_length: (PROBE_BLOCKS as u64) << BLOCK_SHIFT,
+            shard_length: chunk.len() as u64,
             offset: 0,
-            chunk: Chunk {
-                blocks: vec![block.clone(); PROBE_BLOCKS],
-            },
+            chunk: chunk.clone(),
         });
         let began = coordinator.runtime.now();
         match coordinator.slots.call(slot, None, Route::default(), request, TIMEOUT).await {

@@ -67,7 +67,7 @@ fn nobodys_blocks(key: &Key, write_id: WriteId) -> Request {
 wire_enum!(Step { 0 => Ask {}, 1 => Announce { round }, 2 => Take { round, owner }, 3 => Filled { slot, generation }, 4 => Witness { owner, watermark, witnessed } }, field = "step");
 
 impl Wire for Request {
-    const MIN_BYTES: usize = 2;
+    const MIN_BYTES: usize = 1;
     fn encode(&self, writer: &mut Writer<'_>) {
         match self {
             Request::Read { key, want } => {

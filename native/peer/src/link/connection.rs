@@ -222,7 +222,12 @@ impl PeerConnection {
         self.silent.set(false);
         self.reason.replace(String::new());
         if let Some(old) = self.line.replace(Some(line.clone())) {
-            let limit = if was_up { RETIREMENT } else { CLOSE_AFTER };
+            let limit = match was_up {
+                true => RETIREMENT,
+                // Its callers can repeat their requests on the other network.
+                false if old.route != line.route && line.route == self.member_route() => Duration::ZERO,
+                false => CLOSE_AFTER,
+            };
             self.shared.runtime.spawn(retire(self.shared.runtime.clone(), old, limit));
         }
         if !was_up {

@@ -174,6 +174,7 @@ impl PeerConnection {
             return Ok(Err(CallError::Unreachable(self.reason.borrow().clone())));
         }
         self.shared.paths.add(path, frame.bulk_bytes as u64);
+        self.expose(line, id, asking.answer_bytes, end);
         line.outgoing.send(frame, id, written);
         drop(held);
         let outcome = self.outcome(line, id, bytes, asking.timed, end).await;

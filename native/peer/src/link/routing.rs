@@ -8,12 +8,35 @@ use super::{Line, PeerConnection};
 use crate::PeerEvent;
 use crate::link::route::{Avoidance, Route};
 use std::net::SocketAddr;
+use std::rc::Rc;
 use std::time::Duration;
 
 /// A network that fails again and again stalls a link each time, so the pauses double up to this.
 const MAX_PAUSE: Duration = Duration::from_secs(64);
 
+/// After it has lost the storage network, a link is connected at the member's address within this time, unless the peer is down.
+const REROUTE_TIME: Duration = Duration::from_millis(600);
+const REROUTE_POLL: Duration = Duration::from_millis(20);
+
 impl PeerConnection {
+    /// After a call has failed, waits while the link may be leaving the storage network. Returns whether it has just done so.
+    pub async fn await_reroute(&self) -> bool {
+        let runtime = &self.shared.runtime;
+        let until = runtime.now().after(REROUTE_TIME * 2);
+        loop {
+            let lost_for = self.storage_lost_at.get().map_or(Duration::MAX, |at| runtime.now().since(at));
+            if self.is_up() && lost_for < REROUTE_TIME * 2 {
+                return true;
+            }
+            let awaits_pong = |line: &Rc<Line>| line.route != self.member_route() && line.pinged.get().is_some();
+            let is_in_doubt = self.is_up() && self.line.borrow().as_ref().is_some_and(awaits_pong);
+            if !(is_in_doubt || lost_for < REROUTE_TIME) || runtime.now() >= until {
+                return false;
+            }
+            runtime.sleep(REROUTE_POLL).await;
+        }
+    }
+
     pub(super) fn member_route(&self) -> Route {
         Route {
             source: self.shared.source,

@@ -47,6 +47,7 @@ impl PeerConnection {
                     self.reason.replace(reason.clone());
                     self.change.notify();
                     self.shared.linked_boots.borrow_mut().remove(&self.node);
+                    self.storage_lost_at.set((line.route != self.member_route()).then_some(now));
                     self.avoid(line.route, &reason);
                     self.renew();
                     self.shared.emit(&PeerEvent::Disconnected { node: self.node, reason });

@@ -163,6 +163,14 @@ impl Mesh {
         self.links.borrow().get(&node).is_some_and(|link| link.is_up())
     }
 
+    /// After a call to the slot has failed, waits while its link may be leaving the storage network. Returns whether it has just done so.
+    pub async fn await_reroute(&self, slot: SlotId) -> bool {
+        match self.node_of(slot).ok().and_then(|node| self.links.borrow().get(&node).cloned()) {
+            Some(link) => link.await_reroute().await,
+            None => false,
+        }
+    }
+
     /// Whether all other nodes support at least this protocol version. A node that has never connected counts as older.
     pub fn all_speak(&self, version: u8) -> bool {
         let (layout, links) = (self.layout(), self.links.borrow());

@@ -28,7 +28,7 @@ pub struct Reference {
     pub clients_at_once: usize,
     /// Cores that receive the checkpoint.
     pub checkpoint_cores: usize,
-    /// What is slow about a further node during the load. One node's drives always answer late.
+    /// What becomes slow after the load. `None`: one node's drives answer late during it.
     pub slow: Option<SlowCause>,
 }
 

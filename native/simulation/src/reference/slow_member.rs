@@ -5,7 +5,7 @@ use super::figures::WithSlowMember;
 use super::load::Load;
 use super::size::LIMIT;
 use crate::slowness::slowness;
-use openlake_io::SimWorld;
+use openlake_io::{SimSlowness, SimWorld};
 use openlake_object::{SlowCause, place};
 use openlake_peer::SlotId;
 use std::rc::Rc;
@@ -26,9 +26,15 @@ pub fn run_with_slow_member(world: &SimWorld, site: &Site, load: &Rc<Load>, caus
         times.sort();
         times[times.len() / 2]
     };
-    site.observer.slow_node.set(None);
     let sound_get = median_get();
-    world.set_slowness(node, Some(slowness(cause, SlotId { set: set.id, slot: 1 })));
+    let kind = match slowness(cause, SlotId { set: set.id, slot: 1 }) {
+        // Simulated RDMA bypasses the link, so the messages around a transfer have to take its time.
+        SimSlowness::Link { bytes_per_second } => SimSlowness::Link {
+            bytes_per_second: bytes_per_second / 200,
+        },
+        other => other,
+    };
+    world.set_slowness(node, Some(kind));
     let known_at = world.now().after(KNOWN_AFTER);
     while world.now() < known_at {
         median_get();
