@@ -3,6 +3,7 @@
 use crate::heal::context::DriveContext;
 use crate::heal::merge::merge_key;
 use crate::pacing::pace::MAX_AT_ONCE;
+use crate::set::left_out::awaits_recovery;
 use crate::write::duplicates::Duplicates;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
@@ -49,6 +50,9 @@ impl Healer {
     /// Heals keys that were missed or are damaged. Those that could not be healed stay for the next time.
     pub async fn heal_waiting(&self) {
         for _ in 0..STEPS_IN_A_ROW {
+            if awaits_recovery(&self.context.coordinator, self.context.slot) {
+                return;
+            }
             let mut damaged = self.context.drive.take_damaged(KEYS_A_STEP);
             let missed = self.context.drive.take_missed(KEYS_A_STEP);
             let taken = missed.len();

@@ -222,7 +222,9 @@ impl Proposer {
             }
             let answered = count(self.closed);
             let promised = self.answers.len() >= write;
-            if promised && (answered == slots || enough(self)) {
+            // Slow slots are awaited only after a prepare has left something open.
+            let unawaited = if self.wait_factor == 1 { operation.slow_slots() } else { 0 };
+            if promised && (count(self.closed | unawaited) == slots || enough(self)) {
                 return Prepared::Promised(self.prepared);
             }
             if !promised && self.answers.len() + (slots - answered) < write {
