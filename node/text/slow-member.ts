@@ -29,10 +29,12 @@ export function slowPart(slow: SlowMember): string {
   return { Node: 'the node', Link: 'the network link', Drive: `drive ${slow.drive}` }[causeOf(slow)];
 }
 
+const PROBE_TIMEOUT_MS = 1_000;
+
 /** `nameOf` names a node by its ID. */
 export function slowEvidence({ probeMs, usualMs, witnesses }: SlowMember, nameOf: (node: number) => string): string {
   const by = witnesses.length === 0 ? '' : `, measured by ${witnesses.map(nameOf).join(' and ')}`;
-  return `a probe took ${formatMs(probeMs)} where other drives took ${formatMs(usualMs)}${by}`;
+  return `a probe took ${probeMs >= PROBE_TIMEOUT_MS ? 'over 1 s' : formatMs(probeMs)} where other drives took ${formatMs(usualMs)}${by}`;
 }
 
 const formatMs = (ms: number): string => `${ms < 10 ? Number(ms.toPrecision(2)) : Math.round(ms)} ms`;

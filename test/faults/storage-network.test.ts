@@ -57,10 +57,10 @@ function clientAt(address: string): S3Client {
 
 async function writeAndRead(client: S3Client, Key: string): Promise<void> {
   await client.send(new PutObjectCommand({ Bucket, Key, Body }));
-  await read(client, Key);
+  await verify(client, Key);
 }
 
-async function read(client: S3Client, Key: string): Promise<void> {
+async function verify(client: S3Client, Key: string): Promise<void> {
   const reply = await client.send(new GetObjectCommand({ Bucket, Key }));
   assert.ok(Body.equals((await reply.Body?.transformToByteArray()) ?? Buffer.alloc(0)));
 }
@@ -241,7 +241,7 @@ test('no request of a client without retries fails if the network begins to drop
   await awaitRelayedOn('storage', addresses.storage);
   const clients = machines.map(({ address }) => clientAt(address));
   for (const machine of machines) machine.dropLarge(STORAGE.IPv4);
-  await Promise.all(clients.flatMap((client, index) => [writeAndRead(client, `dropped/${index}`), read(client, 'before the drops')]));
+  await Promise.all(clients.flatMap((client, index) => [writeAndRead(client, `dropped/${index}`), verify(client, 'before the drops')]));
   await awaitMtuNamed();
   await repairMtu();
 });

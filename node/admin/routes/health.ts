@@ -76,15 +76,16 @@ async function findProblem(state: NodeState, { field, slow }: Question): Promise
   const { ready, reason } = state.readiness();
   if (!ready) return reason;
   const status = await state.status();
-  const slowMembers = slow === 'ignore' ? [] : (status.slowMembers ?? []);
   const own = viewSets(state.config(), status).flatMap((set) =>
     set.slots.filter((slot) => slot.nodeId === state.config().node.id).map((slot) => ({ ...slot, set: set.id })),
   );
   const problems = own.flatMap((slot) => {
     if (slot.state !== 'Serving') return [slot.reason];
     const name = `drive ${slot.drive} (set ${slot.set})`;
-    if (slot.redundancy !== 'Redundant') return [`${name} is ${slot[field]}`];
-    return slownessOf({ node: slot.nodeId, drive: slot.drive }, slowMembers) === undefined ? [] : [`${name} is slow`];
+    const isSlow = slownessOf({ node: slot.nodeId, drive: slot.drive }, status.slowMembers ?? []) !== undefined;
+    // A slow drive reports that it is healing, which it does only after its recovery.
+    if (isSlow && (slot.redundancy === 'Redundant' || slot.redundancy === 'Healing')) return slow === 'ignore' ? [] : [`${name} is slow`];
+    return slot.redundancy === 'Redundant' ? [] : [`${name} is ${slot[field]}`];
   });
   return problems.length === 0 ? undefined : problems.join('; ');
 }

@@ -35,6 +35,15 @@ test('a slow node is ready but not fully redundant, and its neighbors are both',
   }
 });
 
+test('a slow drive that waits to be healed is called slow', async () => {
+  const healthy = healthyStatus();
+  const drives = healthy.drives.map((drive) => ({ ...drive, healState: 'healing' as const }));
+  const status = { ...healthy, drives, slowMembers: [sampleSlowMember(0, 'Node')] };
+  const server = await createAdminServer(nodeState({ status: async () => status }));
+  assert.equal((await server.inject('/redundancyz')).body, 'drive 0 (set 0) is slow\n');
+  assert.equal((await server.inject('/wholez?slow=ignore')).statusCode, 200);
+});
+
 test('the view of sets and the report list slow members, and slots keep their released values', async () => {
   const slow = [sampleSlowMember(0, 'Drive')];
   const { sets, slowMembers } = JSON.parse((await get('/v1/sets?scope=own', slow)).text) as SetsView;

@@ -76,7 +76,12 @@ impl Fetches {
         if reply.is_some() || operation.coordinator.allows_hedge() {
             return reply;
         }
-        let longer = MAX_HEDGE_DELAY.saturating_sub(hedge_delay).min(operation.deadline.remaining());
+        // If more are late than others could replace, this node is probably the cause. They are awaited until they time out.
+        let limit = match self.len() > operation.quorum.parity() {
+            true => operation.coordinator.deadline / 4,
+            false => MAX_HEDGE_DELAY,
+        };
+        let longer = limit.saturating_sub(hedge_delay).min(operation.deadline.remaining());
         if longer.is_zero() || self.is_empty() {
             return None;
         }

@@ -3,7 +3,7 @@
 use std::cell::Cell;
 use std::time::Duration;
 
-/// After this time, a read is hedged whatever the budget is.
+/// After this time, a few late slots are replaced whatever the budget is.
 pub(crate) const MAX_HEDGE_DELAY: Duration = Duration::from_millis(200);
 const REQUESTS_PER_HEDGE: u64 = 25;
 /// The hedges that can be saved up.
