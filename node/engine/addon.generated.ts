@@ -745,21 +745,6 @@ export type PeerStatus = {
   readonly rdmaFailures: number;
 };
 
-/** A node, link or drive that is much slower than the others of its erasure set. */
-export type SlowMember = {
-  readonly node: number;
-  readonly cause: 'Node' | 'Link' | 'Drive';
-  /** The drive that was probed. Unless it is the cause, all drives of the node are avoided. */
-  readonly drive: number;
-  /** The time of its last slow probe, and that of other drives at the same moment. */
-  readonly probeMs: number;
-  readonly usualMs: number;
-  /** The nodes that have measured this. */
-  readonly witnesses: readonly number[];
-  /** Since when this node has known it. */
-  readonly seconds: number;
-};
-
 /** mTLS between nodes. Certificates and key are PEM. */
 export type PeerTlsConfig = {
   readonly required: boolean;
@@ -1161,6 +1146,21 @@ export type SlotCallCounters = {
 export type SlotConfig = {
   readonly node: number;
   readonly drive: number;
+};
+
+/** A node, link or drive that is much slower than the others of its erasure set. */
+export type SlowMember = {
+  readonly node: number;
+  readonly cause: 'Node' | 'Link' | 'Drive';
+  /** The drive that was probed. Unless it is the cause, all drives of the node are avoided. */
+  readonly drive: number;
+  /** The time of its last slow probe, and that of other drives at the same moment. */
+  readonly probeMs: number;
+  readonly usualMs: number;
+  /** The nodes that have measured this. */
+  readonly witnesses: readonly number[];
+  /** Since when this node has known it. */
+  readonly seconds: number;
 };
 
 /** A configured path that no slot uses. */

@@ -13,7 +13,10 @@ pub fn slowness(cause: SlowCause, slot: SlotId) -> SimSlowness {
             path: drive_path(slot),
             bytes_per_second: 1 << 20,
         },
-        SlowCause::Link => SimSlowness::Link { bytes_per_second: 750_000 },
+        SlowCause::Link => SimSlowness::Link {
+            bytes_per_second: 750_000,
+            delay: Duration::ZERO,
+        },
         SlowCause::Node => SimSlowness::Starved {
             runs: Duration::from_millis(10),
             period: Duration::from_millis(190),

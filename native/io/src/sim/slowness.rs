@@ -10,8 +10,8 @@ use std::time::Duration;
 pub enum SimSlowness {
     /// The files below a path are read and written one after another, at this rate.
     Drive { path: PathBuf, bytes_per_second: u64 },
-    /// Each connection to or from another node carries this much in each direction.
-    Link { bytes_per_second: u64 },
+    /// Each connection to or from another node carries this much in each direction, with a further delay.
+    Link { bytes_per_second: u64, delay: Duration },
     /// Its process runs only at the beginning of each period.
     Starved { runs: Duration, period: Duration },
 }
@@ -44,11 +44,11 @@ impl Slow {
         }
     }
     pub fn link_delay(&mut self, now: u64, sender: End, bytes: usize) -> u64 {
-        let Some(SimSlowness::Link { bytes_per_second }) = self.kind else {
+        let Some(SimSlowness::Link { bytes_per_second, delay }) = self.kind else {
             return 0;
         };
         let busy_until = self.link_busy_until.entry((sender.connection, sender.side)).or_default();
-        queue(busy_until, now, bytes, bytes_per_second)
+        queue(busy_until, now, bytes, bytes_per_second) + delay.as_nanos() as u64
     }
     /// When the process runs next, if not now.
     pub fn next_turn(&self, now: u64) -> Option<u64> {

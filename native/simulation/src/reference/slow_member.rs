@@ -29,8 +29,9 @@ pub fn run_with_slow_member(world: &SimWorld, site: &Site, load: &Rc<Load>, caus
     let sound_get = median_get();
     let kind = match slowness(cause, SlotId { set: set.id, slot: 1 }) {
         // Simulated RDMA bypasses the link, so the messages around a transfer have to take its time.
-        SimSlowness::Link { bytes_per_second } => SimSlowness::Link {
-            bytes_per_second: bytes_per_second / 200,
+        SimSlowness::Link { bytes_per_second, .. } => SimSlowness::Link {
+            bytes_per_second,
+            delay: Duration::from_millis(30),
         },
         other => other,
     };
