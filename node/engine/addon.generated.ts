@@ -927,6 +927,47 @@ export type RawLockChange = {
   readonly bypassesGovernance: boolean;
 };
 
+/** The S3 requests of a user or a bucket. Bytes count while they move, and requests when they end. */
+export type RawLoad = {
+  readonly kind: 'user' | 'bucket';
+  /** A bucket's name, or a principal: `root`, `user alice`, `role ci`, `anonymous`. */
+  readonly name: string;
+  /** Each key of a batch read counts as one. Includes the refusals. */
+  readonly requests: number;
+  readonly readBytes: number;
+  readonly writeBytes: number;
+  /** Requests that got 503 SlowDown. */
+  readonly refusals: number;
+  /** Its rate limit, for the whole cluster. */
+  readonly requestsPerSecondLimit?: number | undefined;
+  readonly bytesPerSecondLimit?: number | undefined;
+};
+
+/** The use of a limit of requests or of bytes. */
+export type RawDemand = {
+  /** For the whole cluster. */
+  readonly limitPerSecond: number;
+  readonly used: number;
+  /** A request was refused or had to wait, so a larger share would have been used. */
+  readonly isThrottled: boolean;
+};
+
+/** The use of the rate limit of a user or a bucket. */
+export type RawRateDemand = {
+  readonly kind: 'user' | 'bucket';
+  readonly name: string;
+  readonly requests?: RawDemand | undefined;
+  readonly bytes?: RawDemand | undefined;
+};
+
+/** This node's fractions of the rate limit of a user or a bucket. */
+export type RawRateShare = {
+  readonly kind: 'user' | 'bucket';
+  readonly name: string;
+  readonly requests: number;
+  readonly bytes: number;
+};
+
 /** A delete marker. */
 export type RawMarker = {
   readonly version: string;
@@ -1256,6 +1297,12 @@ export type WriteOffConfig = {
 
 /** A running engine. After `release` every call is refused. */
 export type NativeEngine = {
+  /** What each user and bucket has done on this node since the last call. Those without any load are left out. */
+  takeLoad(): readonly RawLoad[];
+  /** The use of each rate limit on this node since the last call. Limits without any demand are left out. */
+  takeRateDemands(): readonly RawRateDemand[];
+  /** Replaces this node's shares of all rate limits. Those that are not listed get the fraction `idleShare`. */
+  setRateShares(idleShare: number, shares: readonly RawRateShare[]): void;
   /**
    * Links a bucket, or changes the options of its link. `isForced`: older objects may replace newer ones at the remote, and a changed
    * endpoint is accepted.

@@ -17,6 +17,9 @@ import {
   type NativeMemory,
   type Notice,
   type RawBatch,
+  type RawLoad,
+  type RawRateDemand,
+  type RawRateShare,
   type StorageNetworkConfig,
 } from './addon.ts';
 import { Calls } from './calls.ts';
@@ -130,6 +133,21 @@ export class Engine implements AsyncDisposable {
     const end = await this.#calls.run((id) => this.#alive().status(id));
     if (end.status === undefined) throw new Error('The data plane ended a call without its status');
     return end.status;
+  }
+
+  /** What each user and bucket has done since the last call. */
+  takeLoad(): readonly RawLoad[] {
+    return this.#native?.takeLoad() ?? [];
+  }
+
+  /** The use of each rate limit since the last call. */
+  takeRateDemands(): readonly RawRateDemand[] {
+    return this.#native?.takeRateDemands() ?? [];
+  }
+
+  /** Replaces this node's shares of all rate limits. Those that are not listed get the fraction `idleShare`. */
+  setRateShares(idleShare: number, shares: readonly RawRateShare[]): void {
+    this.#native?.setRateShares(idleShare, shares);
   }
 
   /** The bytes of the layout record on an open drive; undefined if it has none. */
