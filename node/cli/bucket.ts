@@ -1,4 +1,4 @@
-/** `openlake bucket`: shows bucket usage, creates cache buckets, and sets quotas, ETag algorithms and namespaces, through the S3 API. */
+/** `openlake bucket`: shows bucket usage, creates cache buckets, and sets quotas, rate limits, ETag algorithms and namespaces, through the S3 API. */
 
 import { parseArgs } from 'node:util';
 import { type AwsRequest, parseResponse } from '../client/aws-client.ts';
@@ -7,16 +7,18 @@ import { readLink } from '../client/link-requests.ts';
 import { releaseRequest } from '../client/managed-settings.ts';
 import { targetOf } from '../text/link-options.ts';
 import { readInteger } from '../text/number.ts';
-import { cacheAgeOption, cacheSizeOption, numberOption, sizeOption } from '../text/option-values.ts';
+import { cacheAgeOption, cacheSizeOption, isNone, numberOption, sizeOption } from '../text/option-values.ts';
+import { describeLimit, isLimited, type RateLimit } from '../text/rate-limit.ts';
 import { formatSize } from '../text/size.ts';
 import { textTable } from '../text/table.ts';
 import { CACHE_COLUMNS, type CacheChange, type CacheSummary, cacheCells, cacheNote, changeCache, readCache } from './cache-bucket.ts';
 import { ENDPOINT_OPTIONS, mapConcurrently, oneName, requireBucketName, runEndpointCommand } from './endpoint-command.ts';
+import { changeBucketLimit, parseRateLimit, RATE_LIMIT_HELP, RATE_LIMIT_OPTIONS, readBucketLimit } from './rate-limit.ts';
 import { errorResponseOf, listBucketNames, type S3Access, s3Access, sendS3 } from './s3-request.ts';
 
 const HELP = `Usage: openlake bucket [NAME] [OPTIONS]
 
-Shows the usage and quota of one bucket or all buckets, or changes the quota, ETag algorithm or namespace of one.
+Shows the usage and quota of one bucket or all buckets, or changes the quota, rate limit, ETag algorithm or namespace of one.
 Creates and resizes cache buckets, which keep one copy of each object and evict the oldest.
 
   --cache SIZE       create a cache bucket of this size, or resize one: 200GiB, 10TB. A durable bucket cannot become one
@@ -24,6 +26,7 @@ Creates and resizes cache buckets, which keep one copy of each object and evict 
   --max-bytes SIZE   set the size limit: 4096, 500GB, 2TiB, or none. The object limit is unchanged
   --max-objects N    set the object limit, or none. The size limit is unchanged
   --no-quota         remove both limits
+${RATE_LIMIT_HELP}
   --etag ALGORITHM   set the ETag algorithm of new objects: md5, or crc64, which takes less CPU. Existing objects keep theirs.
                      default is md5, but lets an upload ask for crc64, as direct uploads do
   --namespace NS     let resources in this Kubernetes namespace manage the bucket; '' for none. A bucket that leaves a
@@ -39,6 +42,8 @@ type BucketSummary = {
   readonly bytes: number | null;
   readonly maxObjects: number | null;
   readonly maxBytes: number | null;
+  /** Absent: none, or not known. */
+  readonly rateLimit?: RateLimit;
   /** Absent: MD5, or not known. */
   readonly etag?: string;
   /** Absent for a durable bucket. */
@@ -72,6 +77,11 @@ async function readRemote(access: S3Access, name: string): Promise<Pick<BucketSu
   return found === undefined ? {} : { remote: { target: targetOf(found.link), mode: found.link.mode, state: found.status.state } };
 }
 
+async function readRateLimit(access: S3Access, name: string): Promise<Pick<BucketSummary, 'rateLimit'>> {
+  const rateLimit = await readBucketLimit(access, name).catch(skipSetting);
+  return isLimited(rateLimit) ? { rateLimit } : {};
+}
+
 async function readEtag(access: S3Access, name: string): Promise<Pick<BucketSummary, 'etag'>> {
   const response = await sendS3(access, { method: 'GET', path: `/${name}`, query: ETAG_QUERY }).catch(skipSetting);
   const etag = parseResponse(response?.body ?? '')
@@ -85,27 +95,36 @@ async function readBucket(access: S3Access, name: string): Promise<BucketSummary
   if (head === undefined) throw new Error(`bucket ${name} does not exist`);
   const usage = { objects: numberIn(head.headers['x-rgw-object-count']), bytes: numberIn(head.headers['x-rgw-bytes-used']) };
   const cache = await readCache(access, { name, head });
-  if (cache !== undefined) return { name, ...usage, maxObjects: null, maxBytes: null, cache };
-  return { name, ...usage, ...(await readQuota(access, name)), ...(await readEtag(access, name)), ...(await readRemote(access, name)) };
+  const rateLimit = await readRateLimit(access, name);
+  if (cache !== undefined) return { name, ...usage, maxObjects: null, maxBytes: null, ...rateLimit, cache };
+  const limits = { ...(await readQuota(access, name)), ...rateLimit };
+  return { name, ...usage, ...limits, ...(await readEtag(access, name)), ...(await readRemote(access, name)) };
 }
 
 const size = (bytes: number | null): string => (bytes === null ? '-' : formatSize(bytes));
 const count = (objects: number | null): string => (objects === null ? '-' : String(objects));
 
 function describe(buckets: readonly BucketSummary[]): string {
+  const showsRateLimit = buckets.some(({ rateLimit }) => rateLimit !== undefined);
   const showsEtag = buckets.some(({ etag }) => etag !== undefined);
   const showsCache = buckets.some(({ cache }) => cache !== undefined);
   const showsRemote = buckets.some(({ remote }) => remote !== undefined);
-  const optional = [...(showsEtag ? ['ETAG'] : []), ...(showsCache ? CACHE_COLUMNS : []), ...(showsRemote ? ['REMOTE'] : [])];
+  const optional = [
+    ...(showsRateLimit ? ['RATE LIMIT'] : []),
+    ...(showsEtag ? ['ETAG'] : []),
+    ...(showsCache ? CACHE_COLUMNS : []),
+    ...(showsRemote ? ['REMOTE'] : []),
+  ];
   const note = cacheNote(buckets.map(({ cache }) => cache));
   const table = textTable([
     ['BUCKET', 'OBJECTS', 'BYTES', 'MAX OBJECTS', 'MAX BYTES', ...optional],
-    ...buckets.map(({ name, objects, bytes, maxObjects, maxBytes, etag = '-', cache, remote }) => [
+    ...buckets.map(({ name, objects, bytes, maxObjects, maxBytes, rateLimit, etag = '-', cache, remote }) => [
       name,
       count(objects),
       size(bytes),
       count(maxObjects),
       size(maxBytes),
+      ...(showsRateLimit ? [describeLimit(rateLimit) || '-'] : []),
       ...(showsEtag ? [etag] : []),
       ...(showsCache ? cacheCells(cache) : []),
       ...(showsRemote ? [remote === undefined ? '-' : `${remote.target} (${remote.mode}, ${remote.state})`] : []),
@@ -119,6 +138,7 @@ type Invocation = {
   readonly name: string | undefined;
   /** The limits to change. `null` removes one. */
   readonly quota: Partial<Pick<BucketSummary, 'maxBytes' | 'maxObjects'>>;
+  readonly rateLimit: RateLimit | undefined;
   readonly cache: CacheChange | undefined;
   /** As the S3 API names it. */
   readonly etag: string | undefined;
@@ -127,8 +147,6 @@ type Invocation = {
   readonly releases: boolean;
   readonly json: boolean;
 };
-
-const isNone = (text: string): boolean => /^(?:none|unlimited)$/i.test(text.trim());
 
 function parseCache(
   name: string | undefined,
@@ -157,6 +175,7 @@ function parseArguments(words: readonly string[]): Invocation {
       etag: { type: 'string' },
       namespace: { type: 'string' },
       release: { type: 'boolean' },
+      ...RATE_LIMIT_OPTIONS,
       ...ENDPOINT_OPTIONS,
     },
   });
@@ -165,6 +184,8 @@ function parseArguments(words: readonly string[]): Invocation {
   const { 'max-bytes': bytes, 'max-objects': objects, 'no-quota': removes, etag, namespace } = values;
   const sets = bytes !== undefined || objects !== undefined;
   if (name === undefined && (sets || removes)) throw new Error('changing a quota requires a bucket name');
+  const rateLimit = parseRateLimit(values);
+  if (name === undefined && rateLimit !== undefined) throw new Error('changing a rate limit requires a bucket name');
   const option = ['etag', 'namespace', 'release'].find((one) => one in values);
   if (name === undefined && option !== undefined) throw new Error(`--${option} requires a bucket name`);
   if (etag !== undefined && !/^(?:md5|crc64|default)$/i.test(etag)) throw new Error(`--etag is '${etag}': expected md5, crc64 or default`);
@@ -181,6 +202,7 @@ function parseArguments(words: readonly string[]): Invocation {
     access: s3Access(process.env, { endpoint: values.endpoint, region: values.region }),
     name,
     quota: removes ? { maxBytes: null, maxObjects: null } : limits,
+    rateLimit,
     cache,
     etag: etag?.toUpperCase(),
     namespace,
@@ -212,11 +234,12 @@ async function release(access: S3Access, name: string): Promise<void> {
   });
 }
 
-async function run({ access, name, quota, cache, etag, namespace, releases, json }: Invocation): Promise<string> {
+async function run({ access, name, quota, rateLimit, cache, etag, namespace, releases, json }: Invocation): Promise<string> {
   if (name !== undefined && releases) await release(access, name);
   if (name !== undefined && cache !== undefined)
     await changeCache(access, { name, head: await send(access, { method: 'HEAD', path: `/${name}` }) }, cache);
   if (name !== undefined && Object.keys(quota).length > 0) await changeQuota(access, name, quota);
+  if (name !== undefined && rateLimit !== undefined) await changeBucketLimit(access, name, rateLimit);
   if (name !== undefined && etag !== undefined) {
     const body = etag === 'DEFAULT' ? '' : `<ETagConfiguration><Algorithm>${etag}</Algorithm></ETagConfiguration>`;
     await write(access, name, { query: ETAG_QUERY, body });

@@ -15,6 +15,7 @@ const programs: ReadonlyMap<string | undefined, () => Promise<unknown>> = new Ma
   ['policy', () => import('./policy.ts')],
   ['recover', () => import('./recover.ts')],
   ['remote', () => import('./remote.ts')],
+  ['role', () => import('./role.ts')],
   ['user', () => import('./user.ts')],
   ['write-off', () => import('./write-off.ts')],
 ]);

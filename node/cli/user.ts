@@ -1,16 +1,26 @@
 /** `openlake user`: lists, creates, changes and deletes users, through the IAM API. */
 import path from 'node:path';
 import { parseArgs } from 'node:util';
+import { principalLimitsIn } from '../client/rate-limits.ts';
+import { describeLimits, type RateLimit } from '../text/rate-limit.ts';
 import { textTable } from '../text/table.ts';
 import type { XmlElement } from '../xml/reader.ts';
 import { chosen, ENDPOINT_OPTIONS, FLAG, mapConcurrently, oneName, runEndpointCommand } from './endpoint-command.ts';
 import { IamClient, newKeyText } from './iam-client.ts';
 import { readPolicyFile } from './policy-file.ts';
+import {
+  changePrincipalLimit,
+  limitFields,
+  parseRateLimit,
+  RATE_LIMIT_HELP,
+  RATE_LIMIT_OPTIONS,
+  readPrincipalLimits,
+} from './rate-limit.ts';
 import { s3Access } from './s3-request.ts';
 
 const HELP = `Usage: openlake user [NAME] [OPTIONS]
 
-Lists IAM users with their access keys, groups and policies, or changes one user.
+Lists IAM users with their access keys, groups, policies and rate limits, or changes one user.
 
   --create           create the user and an access key. The secret key is shown only once
   --policy POLICY    add a policy: a file (models.json) or a managed policy (AmazonS3ReadOnlyAccess). Repeatable
@@ -19,7 +29,8 @@ Lists IAM users with their access keys, groups and policies, or changes one user
                      remove the user from a group
   --new-key          create another access key; see also 'openlake key'
   --delete-key KEY   delete an access key
-  --delete           delete the user with their access keys and inline policies`;
+  --delete           delete the user with their access keys and inline policies
+${RATE_LIMIT_HELP}`;
 
 type Policy = { readonly name: string; readonly document: string | undefined };
 type Invocation = {
@@ -28,6 +39,7 @@ type Invocation = {
   readonly kind: 'show' | 'create' | 'give' | 'leave-group' | 'new-key' | 'delete-key' | 'delete';
   readonly policies: readonly Policy[];
   readonly groups: readonly string[];
+  readonly rateLimit: RateLimit | undefined;
   /** The key to delete, or the group to leave. */
   readonly other: string;
   readonly json: boolean;
@@ -35,13 +47,14 @@ type Invocation = {
 
 async function readUser(iam: IamClient, name: string) {
   const of = { UserName: name };
-  const [keys, groups, own, attached] = await Promise.all([
+  const [keys, groups, own, attached, limits] = await Promise.all([
     iam.names('ListAccessKeys', 'AccessKeyId', of),
     iam.names('ListGroupsForUser', 'GroupName', of),
     iam.names('ListUserPolicies', '', of),
     iam.names('ListAttachedUserPolicies', 'PolicyArn', of),
+    readPrincipalLimits(iam, { kind: 'User', name }),
   ]);
-  return { name, keys, groups, own, attached };
+  return { name, keys, groups, own, attached, limits };
 }
 
 function userOfDetail(detail: XmlElement): Awaited<ReturnType<typeof readUser>> {
@@ -53,6 +66,7 @@ function userOfDetail(detail: XmlElement): Awaited<ReturnType<typeof readUser>> 
     groups: members('GroupList').map((member) => member.ownText()),
     own: names('UserPolicyList', 'PolicyName'),
     attached: names('AttachedManagedPolicies', 'PolicyArn'),
+    limits: principalLimitsIn(detail),
   };
 }
 
@@ -66,12 +80,20 @@ const cell = (texts: readonly string[]): string => texts.join(', ') || '-';
 async function show({ iam, name, json }: Invocation): Promise<string> {
   const users = name === undefined ? await readAllUsers(iam) : [await readUser(iam, name)];
   const shown = users.map(({ own, attached, ...user }) => ({ ...user, policies: [...own, ...attached.map((arn) => path.basename(arn))] }));
-  if (json) return JSON.stringify({ users: shown });
-  const rows = shown.map((user) => [user.name, cell(user.keys), cell(user.groups), cell(user.policies)]);
-  return textTable([['USER', 'KEYS', 'GROUPS', 'POLICIES'], ...rows]);
+  if (json) return JSON.stringify({ users: shown.map(({ limits, ...user }) => ({ ...user, ...limitFields(limits) })) });
+  const showsLimits = shown.some(({ limits }) => describeLimits(limits) !== '');
+  const rows = shown.map((user) => [
+    user.name,
+    cell(user.keys),
+    cell(user.groups),
+    cell(user.policies),
+    ...(showsLimits ? [describeLimits(user.limits) || '-'] : []),
+  ]);
+  return textTable([['USER', 'KEYS', 'GROUPS', 'POLICIES', ...(showsLimits ? ['RATE LIMIT'] : [])], ...rows]);
 }
 
-async function give({ iam, policies, groups }: Invocation, UserName: string): Promise<void> {
+async function give({ iam, policies, groups, rateLimit }: Invocation, UserName: string): Promise<void> {
+  if (rateLimit !== undefined) await changePrincipalLimit(iam, { kind: 'User', name: UserName }, rateLimit);
   for (const { name, document } of policies) {
     if (document !== undefined) {
       await iam.call('PutUserPolicy', { UserName, PolicyName: name, PolicyDocument: document });
@@ -122,7 +144,8 @@ async function run(invocation: Invocation): Promise<string> {
   else if (kind === 'leave-group') await iam.call('RemoveUserFromGroup', { UserName, GroupName: other });
   else if (kind === 'delete-key') await iam.call('DeleteAccessKey', { UserName, AccessKeyId: other });
   else await remove(iam, UserName);
-  return '';
+  // The limit of a resource may be lower.
+  return invocation.rateLimit === undefined ? '' : await show(invocation);
 }
 
 function readPolicy(word: string): Policy {
@@ -157,11 +180,14 @@ function parse(words: readonly string[]): Invocation {
       'new-key': FLAG,
       'delete-key': { type: 'string' },
       delete: FLAG,
+      ...RATE_LIMIT_OPTIONS,
       ...ENDPOINT_OPTIONS,
     },
   });
   const name = oneName('user', positionals);
-  const grant = (['policy', 'group'] as const).find((option) => values[option].length > 0);
+  const rateLimit = parseRateLimit(values);
+  const limitOption = (['requests-per-second', 'bytes-per-second', 'no-rate-limit'] as const).find((option) => Boolean(values[option]));
+  const grant = (['policy', 'group'] as const).find((option) => values[option].length > 0) ?? limitOption;
   const kind = chosen(values, ['create', 'leave-group', 'new-key', 'delete-key', 'delete']) ?? (grant === undefined ? 'show' : 'give');
   if (name === undefined && kind !== 'show') throw new Error('no user: expected a name');
   if (grant !== undefined && kind !== 'give' && kind !== 'create') throw new Error(`--${grant} cannot be combined with --${kind}`);
@@ -171,6 +197,7 @@ function parse(words: readonly string[]): Invocation {
     kind,
     policies: readPolicies(values.policy),
     groups: values.group,
+    rateLimit,
     other: values['delete-key'] ?? values['leave-group'] ?? '',
     json: values.json,
   };

@@ -21,6 +21,9 @@ const PARAMETERS = [
   'Url',
   'OpenIDConnectProviderArn',
   'ClientID',
+  'Source',
+  'RequestsPerSecond',
+  'BytesPerSecond',
 ] as const;
 /** No value that is valid is longer by much. */
 const MAX_CHARACTERS = 256;

@@ -1,4 +1,5 @@
 /** The representation of users, groups, roles and policies in responses. */
+import { rateLimitFields } from '../client/rate-limits.ts';
 import { arnOf } from '../identity/arns.ts';
 import {
   countHolders,
@@ -14,6 +15,7 @@ import {
 } from '../identity/identities.ts';
 import { withCurrentPrincipals } from '../identity/people.ts';
 import { uriEncode } from '../text/escape.ts';
+import { RATE_LIMIT_SOURCES, type RateLimits } from '../text/rate-limit.ts';
 import { formatTimestamp } from '../text/time.ts';
 import type { XmlContent } from '../xml/writer.ts';
 import type { Context } from './operation.ts';
@@ -26,6 +28,12 @@ export function encodeDocument(document: string): string {
 /** Nothing where there are none: only lists of tags have an empty element. */
 export function tagsContent(tags: readonly Tag[]): XmlContent {
   return tags.length === 0 ? {} : { Tags: { member: tags.map(({ key, value }) => ({ Key: key, Value: value })) } };
+}
+
+/** Nothing where there are none, as in AWS's responses. */
+export function rateLimitsContent(limits: RateLimits = {}): XmlContent {
+  const member = RATE_LIMIT_SOURCES.flatMap((Source) => (limits[Source] ? [{ Source, ...rateLimitFields(limits[Source]) }] : []));
+  return member.length === 0 ? {} : { RateLimits: { member } };
 }
 
 function common(account: string, kind: Kind, entity: Entity, word: string): XmlContent {

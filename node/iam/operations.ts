@@ -12,6 +12,7 @@ import { listNamespaceUsers } from './operations/namespace-users.ts';
 import { policies } from './operations/policies.ts';
 import { policyVersions } from './operations/policy-versions.ts';
 import { providers } from './operations/providers.ts';
+import { rateLimits } from './operations/rate-limits.ts';
 import { roles } from './operations/roles.ts';
 import { sessions } from './operations/sessions.ts';
 import { tags } from './operations/tags.ts';
@@ -34,6 +35,7 @@ export const iamOperations: readonly Operation[] = [
   authorizationDetails,
   ...absent,
   listNamespaceUsers,
+  ...rateLimits,
   accountSummary,
 ];
 

@@ -2,6 +2,7 @@
  * The users, groups, roles, policies and OpenID providers of a cluster, and their relationships. They form one AWS account, whose root user
  * has the credentials in the configuration.
  */
+import type { RateLimits } from '../text/rate-limit.ts';
 import { SortedMap } from './sorted-map.ts';
 
 /** A policy's source, and its compiled statements for the data plane (`node/policy`). */
@@ -45,6 +46,8 @@ type Principal = Holder & {
    * policies.
    */
   readonly legacyName?: string;
+  /** Absent: it has none. */
+  readonly rateLimits?: RateLimits;
 };
 
 export type User = Principal & {

@@ -9,6 +9,7 @@
  *     legacy-name alice      the name in bucket policies without bindings (people.ts), if it is not the current one; may be empty
  *     tag team               a tag key; the value follows
  *     is vision
+ *     requests-per-second 9  its rate limit, if it has one; also `bytes-per-second`
  *     secret wJalrXUtn...    only of a key
  *     until 1798027200       when it expires, in seconds since 1970
  *     allow                  the statements of all of the principal's policies
@@ -18,6 +19,8 @@
  * A record with only `as-of` grants no permissions: that of an inactive key, or of a deleted role.
  */
 import { encodeHeader } from '../policy/statement.ts';
+import type { Line } from '../text/lines.ts';
+import { effectiveLimit, rateLimitLines } from '../text/rate-limit.ts';
 import { findById, findNamed, type Holder, type Identities, ownerOfKey, type Policy, type Role, type User } from './identities.ts';
 import { managedPolicies } from './managed-policies.ts';
 
@@ -52,7 +55,7 @@ export function signerOf(identities: Identities, name: string): Signer | undefin
   ];
 }
 
-function linesAbout({ id, path, tags, legacyName }: User | Role): readonly (readonly [string, string])[] {
+function linesAbout({ id, path, tags, legacyName, rateLimits }: User | Role): readonly Line[] {
   return [
     ['id', id],
     ['path', path],
@@ -64,6 +67,7 @@ function linesAbout({ id, path, tags, legacyName }: User | Role): readonly (read
           ['is', value],
         ] as const,
     ),
+    ...rateLimitLines(effectiveLimit(rateLimits)),
   ];
 }
 

@@ -33,6 +33,7 @@ import { ownershipControls } from './settings/ownership.ts';
 import { policy } from './settings/policy.ts';
 import { publicAccessBlock } from './settings/public-access-block.ts';
 import { quota } from './settings/quota.ts';
+import { rateLimit } from './settings/rate-limit.ts';
 import { remote } from './settings/remote.ts';
 import { tagging } from './settings/tagging.ts';
 import { unsupported } from './settings/unsupported.ts';
@@ -73,6 +74,7 @@ export const operations = [
   ...policy,
   ...publicAccessBlock,
   ...quota,
+  ...rateLimit,
   ...remote,
   ...tagging,
   ...versioning,

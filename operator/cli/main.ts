@@ -10,7 +10,7 @@ import { down } from './down.ts';
 import { kube } from './kube.ts';
 import { local } from './local.ts';
 import { operator } from './operator.ts';
-import { bucket, drive, fabric, key, node, policy, rebalance, recover, remote, serve, user, writeOff } from './pass-on.ts';
+import { bucket, drive, fabric, key, node, policy, rebalance, recover, remote, role, serve, user, writeOff } from './pass-on.ts';
 import { plan } from './plan.ts';
 import { replace } from './replace.ts';
 import { status } from './status.ts';
@@ -31,6 +31,7 @@ const commands: readonly Command[] = [
   bucket,
   remote,
   user,
+  role,
   key,
   policy,
   drive,

@@ -1,6 +1,6 @@
 /**
- * The commands that delegate to programs of the storage node: `serve`, `node`, `bench`, `bucket`, `remote`, `user`, `key`, `policy`,
- * `drive`, `recover`, `write-off`, `rebalance`, `fabric`.
+ * The commands that delegate to programs of the storage node: `serve`, `node`, `bench`, `bucket`, `remote`, `user`, `role`, `key`,
+ * `policy`, `drive`, `recover`, `write-off`, `rebalance`, `fabric`.
  */
 import { spawn } from 'node:child_process';
 import path from 'node:path';
@@ -15,7 +15,7 @@ export const benchProgram: Command = passOn('bench', {
 });
 export const bucket: Command = passOn('bucket', {
   program: 'node/cli/bucket.ts',
-  summary: 'show bucket usage; set quotas and ETag algorithms; create cache buckets',
+  summary: 'show bucket usage; set quotas, rate limits and ETag algorithms; create cache buckets',
   needsDataPlane: false,
 });
 export const remote: Command = passOn('remote', {
@@ -26,6 +26,11 @@ export const remote: Command = passOn('remote', {
 export const user: Command = passOn('user', {
   program: 'node/cli/user.ts',
   summary: 'manage IAM users',
+  needsDataPlane: false,
+});
+export const role: Command = passOn('role', {
+  program: 'node/cli/role.ts',
+  summary: 'list IAM roles and set their rate limits',
   needsDataPlane: false,
 });
 export const key: Command = passOn('key', {

@@ -1,6 +1,6 @@
 /**
  * GetAccountAuthorizationDetails: users, groups, roles and policies with their relationships, in one list. Unlike on AWS, each user also has
- * `AccessKeyMetadata`, as in ListAccessKeys; AWS's tools ignore it.
+ * `AccessKeyMetadata`, as in ListAccessKeys, and users and roles have their `RateLimits`; AWS's tools ignore both.
  */
 import { arnOf } from '../../identity/arns.ts';
 import {
@@ -17,7 +17,16 @@ import {
 import { managedPolicies } from '../../identity/managed-policies.ts';
 import { policyById } from '../../identity/signers.ts';
 import type { XmlContent } from '../../xml/writer.ts';
-import { encodeDocument, groupContent, policyContent, roleContent, tagsContent, userContent, versionContent } from '../contents.ts';
+import {
+  encodeDocument,
+  groupContent,
+  policyContent,
+  rateLimitsContent,
+  roleContent,
+  tagsContent,
+  userContent,
+  versionContent,
+} from '../contents.ts';
 import { type Context, operation } from '../operation.ts';
 import { chained, chainedName, firstOf, pageFrom, pageParameters, sortedByName } from '../pages.ts';
 import { listOf, oneOf } from '../parameters.ts';
@@ -83,6 +92,7 @@ function userDetail(user: User, context: Context): XmlContent {
     ...policiesContent('UserPolicyList', user, context),
     GroupList: { member: sortedByName(groups, (name) => name) },
     ...tagsContent(user.tags),
+    ...rateLimitsContent(user.rateLimits),
     AccessKeyMetadata: { member: sortedByName(user.keys, ({ id }) => id).map((key) => keyContent(user, key, context.nowMs)) },
   };
 }
@@ -93,7 +103,13 @@ function groupDetail(group: Group, context: Context): XmlContent {
 
 function roleDetail(role: Role, context: Context): XmlContent {
   const policies = policiesContent('RolePolicyList', role, context);
-  return { ...roleContent(context, role), InstanceProfileList: { member: [] }, ...policies, ...tagsContent(role.tags) };
+  return {
+    ...roleContent(context, role),
+    InstanceProfileList: { member: [] },
+    ...policies,
+    ...tagsContent(role.tags),
+    ...rateLimitsContent(role.rateLimits),
+  };
 }
 
 function policyDetail(policy: Policy, { identities, account }: Context): XmlContent {

@@ -6,6 +6,7 @@
  */
 import { reasonElement } from '../../client/error-reasons.ts';
 import { MANAGED_ROOT, type ManagedSettings } from '../../client/managed-settings.ts';
+import { RATE_LIMIT_SETTING } from '../../client/rate-limits.ts';
 import { wallMs } from '../../engine/clock.ts';
 import type { Primitives } from '../../engine/primitives.ts';
 import { S3Error } from '../errors.ts';
@@ -26,6 +27,7 @@ export const FIELDS: ReadonlyMap<string, string> = new Map([
   ...['cache', 'versioning', 'quota', 'etag', 'lifecycle', 'cors', 'policy', 'remote'].map((name) => [name, name] as const),
   [LOCK_SETTING, 'objectLock'],
   [ENCRYPTION_SETTING, 'encryption'],
+  [RATE_LIMIT_SETTING, 'rateLimit'],
   ['tagging', 'tags'],
 ]);
 /** The operator takes these values for no setting. */

@@ -7,6 +7,7 @@
  */
 
 import { reasonElement, SET_BY_ADMINISTRATOR } from '../../client/error-reasons.ts';
+import { RATE_LIMIT_SETTING } from '../../client/rate-limits.ts';
 import { isAllowed } from '../../engine/access.ts';
 import type { RawCache } from '../../engine/addon.ts';
 import type { Primitives } from '../../engine/primitives.ts';
@@ -46,6 +47,7 @@ const always = (): boolean => true;
 const PROTECTED: ReadonlyMap<string, Protection> = new Map<string, Protection>([
   [PUBLIC_ACCESS_SETTING, { title: 'public access block', restricts: (text) => text !== '' }],
   ['quota', { title: 'quota', restricts: always }],
+  [RATE_LIMIT_SETTING, { title: 'rate limit', restricts: always }],
   [LOGGING_SETTING, { title: 'logging configuration', restricts: always }],
   [ENCRYPTION_SETTING, { title: 'default encryption', restricts: always }],
   ['lifecycle', { title: 'lifecycle configuration', restricts: always }],

@@ -14,10 +14,10 @@ export const ANY_TRUST = JSON.stringify({ Statement: { Effect: 'Deny', Principal
 const OPERATIONS = {
   user: `CreateUser GetUser UpdateUser DeleteUser CreateAccessKey ListAccessKeys UpdateAccessKey:AccessKeyId,Status DeleteAccessKey:AccessKeyId
     ListGroupsForUser ListMFADevices ListSSHPublicKeys ListSigningCertificates ListServiceSpecificCredentials GetLoginProfile DeleteLoginProfile
-    ${policyOperations('User')} ${tagOperations('User')}`,
+    ${policyOperations('User')} ${tagOperations('User')} ${rateLimitOperations('User')}`,
   group: `CreateGroup GetGroup UpdateGroup DeleteGroup AddUserToGroup:UserName RemoveUserFromGroup:UserName ${policyOperations('Group')}`,
   role: `CreateRole:AssumeRolePolicyDocument GetRole UpdateRole UpdateAssumeRolePolicy:PolicyDocument DeleteRole ListInstanceProfilesForRole
-    ${policyOperations('Role')} ${tagOperations('Role')}`,
+    ${policyOperations('Role')} ${tagOperations('Role')} ${rateLimitOperations('Role')}`,
   policy: `CreatePolicy:PolicyDocument GetPolicy DeletePolicy ListEntitiesForPolicy CreatePolicyVersion:PolicyDocument GetPolicyVersion:VersionId
     ListPolicyVersions SetDefaultPolicyVersion:VersionId DeletePolicyVersion:VersionId ${tagOperations('Policy')}`,
   'oidc-provider': `CreateOpenIDConnectProvider GetOpenIDConnectProvider DeleteOpenIDConnectProvider AddClientIDToOpenIDConnectProvider:ClientID
@@ -36,12 +36,17 @@ function tagOperations(word: string): string {
   return `Tag${word}:Tags.member.1.Key,Tags.member.1.Value Untag${word}:TagKeys.member.1 List${word}Tags`;
 }
 
+function rateLimitOperations(word: string): string {
+  return `Put${word}RateLimit:RequestsPerSecond Get${word}RateLimit Delete${word}RateLimit`;
+}
+
 const VALUES: Readonly<Record<string, string>> = {
   AccessKeyId: 'AKIAMISSINGMISSING22',
   AssumeRolePolicyDocument: ANY_TRUST,
   MaxItems: '1',
   PolicyArn: 'arn:aws:iam::aws:policy/AmazonS3FullAccess',
   PolicyDocument: ANY_POLICY,
+  RequestsPerSecond: '1000000',
   Status: 'Active',
   'ThumbprintList.member.1': 'a'.repeat(40),
   VersionId: 'v1',

@@ -226,7 +226,7 @@ export function memoryPrimitives(buckets: Map<string, MemoryBucket> = new Map())
       const next = isComplete ? undefined : String(done.length);
       return { token: next, phase: operation, objects: done.length, bytes: sizeOf(done), differences: [] };
     },
-    clusterVersion: async () => 3,
+    clusterVersion: async () => 7,
     revokeSigner: async () => false,
     listRevocations: async () => [],
     completeRevocation: async () => {},

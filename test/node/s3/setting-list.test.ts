@@ -41,6 +41,12 @@ const STORED = [
   ['etagConfiguration', 'etag', '<ETagConfiguration><Algorithm>CRC64</Algorithm></ETagConfiguration>', 'CRC64\n'],
   ['quota', 'quota', '<QuotaConfiguration><MaxBytes>5</MaxBytes><MaxObjects>0</MaxObjects></QuotaConfiguration>', 'bytes 5\nobjects 0\n'],
   [
+    'rate-limit',
+    'rate-limit',
+    '<RateLimitConfiguration><RequestsPerSecond>5</RequestsPerSecond><BytesPerSecond>65536</BytesPerSecond></RateLimitConfiguration>',
+    'requests-per-second 5\nbytes-per-second 65536\n',
+  ],
+  [
     'publicAccessBlock',
     'public-access',
     '<PublicAccessBlockConfiguration><BlockPublicAcls>true</BlockPublicAcls><IgnorePublicAcls>false</IgnorePublicAcls>' +

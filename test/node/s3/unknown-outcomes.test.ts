@@ -93,6 +93,11 @@ const requests: Partial<Record<OperationName, readonly ControlRequest[]>> = {
     controlRequest('PUT', '/fresh?namespace', { body: '<BucketNamespace><Name>red</Name><Create>true</Create></BucketNamespace>' }),
   ],
   PutBucketQuota: [controlRequest('PUT', '/bucket?quota', { body: '<QuotaConfiguration><MaxBytes>5</MaxBytes></QuotaConfiguration>' })],
+  PutBucketRateLimit: [
+    controlRequest('PUT', '/bucket?rate-limit', {
+      body: '<RateLimitConfiguration><RequestsPerSecond>5</RequestsPerSecond></RateLimitConfiguration>',
+    }),
+  ],
   PutBucketWebsite: [
     controlRequest('PUT', '/bucket?website', {
       body: '<WebsiteConfiguration><IndexDocument><Suffix>a</Suffix></IndexDocument></WebsiteConfiguration>',
@@ -193,6 +198,7 @@ async function run(request: ControlRequest, failing?: { readonly call: number; r
   bucket.settings.set('tagging', { text: '<Tagging/>', etag: ETAG });
   bucket.settings.set('acl', { text: 'ownership ObjectWriter\ngrant owner FULL_CONTROL\n', etag: ETAG });
   bucket.settings.set('quota', { text: 'bytes 5\n', etag: ETAG });
+  bucket.settings.set('rate-limit', { text: 'requests-per-second 5\n', etag: ETAG });
   bucket.settings.set('cors', { text: 'rule\norigin *\nmethod GET\n', etag: ETAG });
   bucket.settings.set('object-lock', { text: 'enabled\n', etag: ETAG });
   const buckets = new Map([
@@ -201,19 +207,24 @@ async function run(request: ControlRequest, failing?: { readonly call: number; r
     ['cache', { ...emptyBucket(), cache: { maxBytes: 2 ** 30, maxAgeSeconds: 0 } }],
   ]);
   const calls: (keyof Primitives)[] = [];
-  const primitives = new Proxy(memoryPrimitives(buckets), {
-    get: (memory, name: keyof Primitives) => {
-      // `await` asks for `then`.
-      if (!(name in memory)) return undefined;
-      const call = memory[name] as (...values: readonly unknown[]) => Promise<unknown>;
-      return async (...values: readonly unknown[]) => {
-        // A flush only waits.
-        calls.push(request.query.has('remote-flush') ? 'readLinks' : name);
-        if (calls.length - 1 === failing?.call) throw new EngineError('ServiceUnavailable', failing.text);
-        return await call(...values);
-      };
+  // Links explain a failure by the cluster version.
+  const clusterVersion = async (): Promise<number> => (request.query.has('remote') ? 3 : 7);
+  const primitives = new Proxy(
+    { ...memoryPrimitives(buckets), clusterVersion },
+    {
+      get: (memory, name: keyof Primitives) => {
+        // `await` asks for `then`.
+        if (!(name in memory)) return undefined;
+        const call = memory[name] as (...values: readonly unknown[]) => Promise<unknown>;
+        return async (...values: readonly unknown[]) => {
+          // A flush only waits.
+          calls.push(request.query.has('remote-flush') ? 'readLinks' : name);
+          if (calls.length - 1 === failing?.call) throw new EngineError('ServiceUnavailable', failing.text);
+          return await call(...values);
+        };
+      },
     },
-  });
+  );
   const send = s3Router(
     {
       primitives,

@@ -38,6 +38,7 @@ const DOCUMENTS: Readonly<Record<string, string>> = {
   'PUT /bucket?ownershipControls': nested('OwnershipControls/Rule/ObjectOwnership', 'BucketOwnerEnforced'),
   'PUT /bucket?publicAccessBlock': nested('PublicAccessBlockConfiguration/BlockPublicAcls', 'true'),
   'PUT /bucket?quota': nested('QuotaConfiguration/MaxBytes', '5'),
+  'PUT /bucket?rate-limit': nested('RateLimitConfiguration/RequestsPerSecond', '5'),
   'PUT /bucket?cache': nested('CacheConfiguration/MaxBytes', '2000000'),
   'PUT /bucket?etagConfiguration': nested('ETagConfiguration/Algorithm', 'CRC64'),
   'PUT /bucket?namespace': nested('BucketNamespace/Name', 'team'),
