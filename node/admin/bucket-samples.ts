@@ -10,8 +10,8 @@ import { sample } from './samples.ts';
 
 /** Bounds the cardinality: each bucket has up to eight series. */
 const MAX_BUCKETS = 1000;
-/** No bucket has this name. */
-const OTHERS = '(others)';
+/** No bucket or user has this name. */
+export const OTHERS = '(others)';
 /** Usage is normally cached. The other metrics must not wait for the drives. */
 const USAGE_TIMEOUT_MS = 1000;
 

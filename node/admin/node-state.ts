@@ -6,6 +6,7 @@ import type { NodeConfig } from '../config/schema.ts';
 import type { EngineStatus, NativeMemory, Usage } from '../engine/addon.ts';
 import type { Primitives } from '../engine/primitives.ts';
 import type { Sample } from '../metrics/definitions.ts';
+import type { LoadSummary } from '../text/load-summary.ts';
 import type { TransferCount } from '../text/transfer-summary.ts';
 import type { NetworkView } from './network-schema.ts';
 import type { HostView } from './schemas.ts';
@@ -42,6 +43,8 @@ export type NodeState = {
   network?(): NetworkView;
   /** Asks the other nodes about their drives. Those that do not report are absent. */
   peerDrives?(): Promise<PeerDrives>;
+  /** Asks the other nodes too. */
+  clusterLoad(): Promise<LoadSummary>;
   /** The part of the transfer counters of `status` that is recent. */
   recentTransfers(status: EngineStatus): TransferCount[];
   /** Undefined before the data plane has started, and on systems other than Linux. */

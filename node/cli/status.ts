@@ -10,12 +10,13 @@ import { layoutOf } from '../config/layout-record.ts';
 import { wallMs } from '../engine/clock.ts';
 import { assess } from '../overview/assess.ts';
 import { observeHosts } from '../overview/observe-hosts.ts';
+import { loadLines } from '../text/load-summary.ts';
 import { textTable } from '../text/table.ts';
 import { transferLines } from '../text/transfer-summary.ts';
 import { parseCommandLine, runCommand, UsageError } from './run-command.ts';
 import { loadRunningConfig } from './running-config.ts';
 
-function describe(name: string, { state, headline, summary, problems, nodes, transfers }: ClusterStatus): string {
+function describe(name: string, { state, headline, summary, problems, nodes, transfers, load }: ClusterStatus): string {
   const rows = nodes.map(({ id, details, ...node }) => [
     node.name,
     String(id),
@@ -35,6 +36,7 @@ function describe(name: string, { state, headline, summary, problems, nodes, tra
     '',
     textTable([['NODE', 'ID', 'ADDRESS', 'STATE', 'VERSION', 'RDMA'], ...rows]),
     ...(transfers === undefined ? [] : ['', ...transferLines(transfers)]),
+    ...loadLines(load),
   ].join('\n');
 }
 

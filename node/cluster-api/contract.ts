@@ -1,8 +1,11 @@
 /** The requests and responses of the cluster API. It imports no code, because the console's browser code uses it too. */
+import type { LoadSummary } from '../text/load-summary.ts';
 import type { TransferSummary } from '../text/transfer-summary.ts';
 
 export const CLUSTER_API_VERSION = '2026-12-01';
 export const STATUS_ACTION = 'openlake:GetClusterStatus';
+/** The status names users and roles only to callers who have these permissions too. */
+export const LIST_ACTIONS = { user: 'iam:ListUsers', role: 'iam:ListRoles' } as const;
 /** The most pairs in one GetPermissions request. */
 export const MAX_PERMISSIONS = 100;
 /** A link with a larger lag is a problem, as for the alert OpenLakeLinkLagging. */
@@ -133,6 +136,8 @@ export type ClusterStatus = {
   readonly traffic: readonly TrafficPoint[];
   /** The paths that object data took recently. Older nodes omit it. */
   readonly transfers?: TransferSummary;
+  /** The busiest users and buckets. Older nodes omit it. */
+  readonly load?: LoadSummary;
   readonly activities: readonly Activity[];
   readonly nodes: readonly NodeStatus[];
   readonly sets: readonly SetStatus[];

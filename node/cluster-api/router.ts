@@ -1,4 +1,5 @@
 /** Handles cluster API requests. They are forms like those of IAM, with another version, and their responses are JSON. */
+import { isAllowed } from '../engine/access.ts';
 import { monotonicMs } from '../engine/clock.ts';
 import type { ControlRequest, RequestHandler } from '../engine/requests.ts';
 import { callerOf, toIamError } from '../iam/calls.ts';
@@ -10,6 +11,7 @@ import { type ClusterService, type Principal, requirePermission } from './caller
 import { CLUSTER_API_VERSION, type ClusterApi, STATUS_ACTION } from './contract.ts';
 import { bucketName, permissionsInput, refuseOthers } from './parameters.ts';
 import { getPermissions } from './permissions.ts';
+import { withVisibleLoad } from './visible-load.ts';
 
 type Operations = { readonly [Name in keyof ClusterApi]: (form: Form, principal: Principal) => Promise<ClusterApi[Name]['output']> };
 
@@ -22,10 +24,10 @@ function operationsOf(service: ClusterService): Operations {
   const usages = new BucketUsages(service.primitives);
   return {
     // It reads no store, so the root user gets an answer without a quorum.
-    GetClusterStatus: (form, principal) => {
+    GetClusterStatus: async (form, principal) => {
       refuseOthers(form, []);
       requirePermission(principal, STATUS_ACTION, '*');
-      return service.clusterStatus();
+      return withVisibleLoad(await service.clusterStatus(), (action) => isAllowed(principal.terms, { action, resource: '*' }));
     },
     ListBucketUsage: (form, { terms }) => {
       refuseOthers(form, ['BucketName']);

@@ -31,6 +31,8 @@ export const S3 = Type.Object(
     domains: Type.Optional(Type.Array(Name, { maxItems: 16 })),
     /** Domains of static website endpoints, as in `http://BUCKET.web.example.com:9000/`. */
     website_domains: Type.Optional(Type.Array(Name, { maxItems: 16 })),
+    /** Whether `/metrics`, which needs no token, names the [busiest users](docs/operating/monitoring.md#load-by-user-and-bucket). */
+    user_metrics: Type.Optional(Type.Boolean({ fallback: false })),
   },
   live,
 );

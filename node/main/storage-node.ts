@@ -95,7 +95,7 @@ export class StorageNode {
     this.#good = options.first;
     this.#files = refusal === '' ? files : undefined;
     this.#configState = { hash: laterKeys?.ownHash ?? configHash(config), restartKeys: [], refusal, later: laterKeys };
-    this.#overview = new Overview(this.#state());
+    this.#overview = new Overview(this.#state(), () => this.#iam?.identities);
     this.#ports = new NodePorts(this.#state(), { ...options, iam: this.#iamAdmin(), overview: this.#overview });
   }
 
@@ -374,6 +374,7 @@ export class StorageNode {
       status: async () => amongMembers(await started().status(), this.#config),
       network: () => this.#network.view(),
       peerDrives: () => this.#overview.peerDrives(),
+      clusterLoad: async () => (await this.#overview.clusterStatus()).load,
       recentTransfers: (status) => this.#overview.recentTransfers(status),
       primitives: () => this.#engine?.primitives,
       memory: () => this.#engine?.memory(),
@@ -381,6 +382,7 @@ export class StorageNode {
       listVersions: async (query) => await started().primitives.listVersions(query),
       samples: () => [
         ...this.#counters.samples(),
+        ...this.#overview.loadSamples(),
         ...certificateSamples(this.#good),
         { metric: 'replaced', labels: {}, value: this.#replaced === '' ? 0 : 1 },
         { metric: 'configRefused', labels: {}, value: this.#configState.refusal === '' ? 0 : 1 },

@@ -113,6 +113,20 @@ export const metricDefinitions = {
     [],
     'Requests rejected with SlowDown because the control plane was overloaded or unresponsive.',
   ),
+  userRequests: counter(
+    'openlake_user_requests_total',
+    ['user'],
+    'S3 requests of the [busiest users](../operating/monitoring.md#load-by-user-and-bucket), including refusals. Each key of a batch counts.',
+  ),
+  userTransfer: counter('openlake_user_transfer_bytes_total', ['user', 'direction'], 'Object bytes of a user, by direction: read, write.'),
+  userRefusals: counter('openlake_user_refusals_total', ['user'], "A user's requests that got SlowDown, from a rate limit or overload."),
+  bucketRequests: counter('openlake_bucket_requests_total', ['bucket'], 'S3 requests to the busiest buckets, counted as for users.'),
+  bucketTransfer: counter(
+    'openlake_bucket_transfer_bytes_total',
+    ['bucket', 'direction'],
+    'Object bytes between clients and a bucket, by direction: read, write.',
+  ),
+  bucketRefusals: counter('openlake_bucket_refusals_total', ['bucket'], 'Requests to a bucket that got SlowDown.'),
   bucketObjects: gauge(
     'openlake_bucket_objects',
     ['bucket', 'kind'],

@@ -9,6 +9,7 @@ import { activitiesOf } from './activities.ts';
 import { bucketProblems } from './bucket-problems.ts';
 import { capacityOf } from './capacity.ts';
 import type { Facts } from './findings.ts';
+import { mergeLoad } from './load/merge.ts';
 import { assessMembers } from './members.ts';
 import { nodeProblems } from './node-problems.ts';
 import type { Observation } from './report.ts';
@@ -26,9 +27,11 @@ export type Observed = {
   readonly traffic: readonly TrafficPoint[];
 };
 
+export type Assessed = ClusterStatus & Required<Pick<ClusterStatus, 'load'>>;
+
 const SEVERITIES: readonly Problem['severity'][] = ['critical', 'warning', 'info'];
 
-export function assess({ nowMs, site, layout, members: observations, traffic }: Observed): ClusterStatus {
+export function assess({ nowMs, site, layout, members: observations, traffic }: Observed): Assessed {
   const writtenOff = writtenOffSets(layout.writeOffs);
   const placed = layout.sets.filter(({ id }) => !writtenOff.includes(id));
   const members = assessMembers(observations, placed);
@@ -53,6 +56,7 @@ export function assess({ nowMs, site, layout, members: observations, traffic }: 
       members.map(({ report }) => report?.transfers),
       settingsOf(site),
     ),
+    load: mergeLoad(observations.map(({ report, isCurrent }) => (isCurrent ? report?.load : undefined))),
     activities: activitiesOf(facts),
     nodes: members.map(({ status }) => status),
     sets: all.map(({ set: { id, data, parity, slots }, state: own }) => ({ id, data, parity, state: own, slots })),

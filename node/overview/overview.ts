@@ -7,16 +7,18 @@ import { REPORT_ROUTE } from '../admin/proof.ts';
 import { transfersOf } from '../admin/samples.ts';
 import { authentication } from '../admin/server.ts';
 import { amongMembers, type PeerDrives } from '../admin/sets.ts';
-import type { ClusterStatus } from '../cluster-api/contract.ts';
 import { consoleOf } from '../config/console.ts';
 import { layoutOf } from '../config/layout-record.ts';
-import type { EngineStatus } from '../engine/addon.ts';
+import type { EngineStatus, RawLoad } from '../engine/addon.ts';
 import { monotonicMs, wallMs } from '../engine/clock.ts';
+import type { Sample } from '../metrics/definitions.ts';
 import type { TransferCount } from '../text/transfer-summary.ts';
-import { assess } from './assess.ts';
+import { type Assessed, assess } from './assess.ts';
 import { Certificates } from './certificates.ts';
 import { Collector } from './collector.ts';
 import { History } from './history.ts';
+import { NodeLoad } from './load/node-load.ts';
+import { type IdentitySource, withResources } from './load/user-resources.ts';
 import { ownReport, type Sources } from './own-report.ts';
 import { RecentTransfers } from './recent-transfers.ts';
 import type { Observation } from './report.ts';
@@ -32,16 +34,19 @@ const ReportQuery = Type.Object({ run: Type.Optional(Type.String({ maxLength: 64
 export class Overview {
   readonly #sources: Sources;
   readonly #collector: Collector;
+  readonly #identities: () => IdentitySource | undefined;
   readonly #transfers = new RecentTransfers();
   #sampled: EngineStatus | undefined;
-  #shared: { readonly status: Promise<ClusterStatus>; untilMs: number } | undefined;
+  #shared: { readonly status: Promise<Assessed>; untilMs: number } | undefined;
 
-  constructor(state: NodeState) {
+  constructor(state: NodeState, identities: () => IdentitySource | undefined = () => undefined) {
+    this.#identities = identities;
     this.#sources = {
       state,
       history: new History(),
       certificates: new Certificates(state),
       names: new BucketNames(() => state.primitives?.()),
+      load: new NodeLoad(() => state.config()),
     };
     this.#collector = new Collector(() => state.config());
   }
@@ -55,6 +60,15 @@ export class Overview {
     this.#transfers.add(transfersOf(status, state.config()), monotonicMs());
     if (state.readiness().ready)
       this.#collector.introduce(new Set(status.peers.flatMap(({ node, connected }) => (connected ? [node] : []))));
+  }
+
+  /** Takes the load since the last call. */
+  sampleLoad(loads: readonly RawLoad[]): void {
+    this.#sources.load.add(loads, monotonicMs());
+  }
+
+  loadSamples(): Sample[] {
+    return this.#sources.load.samples();
   }
 
   recentTransfers(status: EngineStatus): TransferCount[] {
@@ -71,8 +85,8 @@ export class Overview {
     });
   }
 
-  /** Reads no stored data, so it works without a quorum. Rejects while the data plane does not run. */
-  clusterStatus(): Promise<ClusterStatus> {
+  /** Needs no stored data, so it works without a quorum. Rejects while the data plane does not run. */
+  clusterStatus(): Promise<Assessed> {
     if (this.#shared !== undefined && monotonicMs() < this.#shared.untilMs) return this.#shared.status;
     const status = this.#assess().finally(() => {
       shared.untilMs = monotonicMs() + SHARED_MS;
@@ -97,7 +111,7 @@ export class Overview {
     this.#collector.close();
   }
 
-  async #assess(): Promise<ClusterStatus> {
+  async #assess(): Promise<Assessed> {
     const { state, history } = this.#sources;
     const collectedMs = await this.#collector.collect();
     // Read after the wait, so that a node that has just failed shows at once.
@@ -125,6 +139,9 @@ export class Overview {
     const intervals = members.flatMap(({ traffic }) => traffic);
     const traffic = mergeTraffic(intervals, { untilMs: collectedMs - TRAFFIC_DELAY_MS, wallOffsetMs });
     const { platform, namespace = '' } = consoleOf(config);
-    return assess({ nowMs, layout: layoutOf(config), members, traffic, site: { platform, namespace, cluster: config.cluster.name } });
+    const site = { platform, namespace, cluster: config.cluster.name };
+    const assessed = assess({ nowMs, layout: layoutOf(config), members, traffic, site });
+    const identities = this.#identities();
+    return identities === undefined ? assessed : { ...assessed, load: await withResources(assessed.load, identities) };
   }
 }

@@ -12,6 +12,7 @@ import type { DriveStatus, EngineStatus, RdmaStatus } from '../engine/addon.ts';
 import { monotonicMs, wallMs } from '../engine/clock.ts';
 import type { Certificates } from './certificates.ts';
 import type { History } from './history.ts';
+import type { NodeLoad } from './load/node-load.ts';
 import type { DriveReport, Report } from './report.ts';
 
 const RUN = randomUUID();
@@ -24,10 +25,12 @@ export type Sources = {
   readonly history: History;
   readonly certificates: Certificates;
   readonly names: BucketNames;
+  readonly load: NodeLoad;
 };
 
 /** `status` is undefined until the data plane runs. Without a cursor, the report has no traffic. */
-export function ownReport({ state, history, certificates, names }: Sources, status: EngineStatus | undefined, cursor?: Cursor): Report {
+export function ownReport(sources: Sources, status: EngineStatus | undefined, cursor?: Cursor): Report {
+  const { state, history, certificates, names, load } = sources;
   const config = state.config();
   const { ready, reason } = state.readiness();
   const { refusal, restartKeys } = state.configState();
@@ -62,6 +65,7 @@ export function ownReport({ state, history, certificates, names }: Sources, stat
     rebalance: status?.rebalance.map((set) => viewSet(set, names)) ?? [],
     links: viewLinks(status ?? {}),
     transfers: status === undefined ? [] : state.recentTransfers(status),
+    load: load.report(),
     ...(memoryShortage && { memoryShortage }),
     traffic: cursor === undefined ? [] : history.trafficAfter(cursor.run === RUN ? cursor.afterMs : -Infinity),
   };

@@ -41,6 +41,25 @@ const DriveReport = Type.Object({
   ),
 });
 
+/** A user or a bucket, with the fields of the data plane. */
+const ReportedLoad = Type.Object({
+  name: Type.String(),
+  requests: Type.Number(),
+  readBytes: Type.Number(),
+  writeBytes: Type.Number(),
+  refusals: Type.Number(),
+  requestsPerSecondLimit: Type.Optional(Type.Union([Type.Number(), Type.Undefined()])),
+  bytesPerSecondLimit: Type.Optional(Type.Union([Type.Number(), Type.Undefined()])),
+  /** Only if it was sampled (load/select.ts): the number of nodes that this entry stands for. */
+  weight: Type.Optional(Type.Number()),
+});
+
+const LoadReport = Type.Object({
+  seconds: Type.Number({ exclusiveMinimum: 0 }),
+  users: Type.Array(ReportedLoad),
+  buckets: Type.Array(ReportedLoad),
+});
+
 export const Report = Type.Object({
   node: Type.Integer(),
   name: Type.String(),
@@ -74,6 +93,8 @@ export const Report = Type.Object({
   links: Type.Optional(Type.Array(LinkView)),
   /** Of the recent period. Older nodes omit it. */
   transfers: Type.Optional(Type.Array(TransferView)),
+  /** Of the last seconds. Older nodes omit it. */
+  load: Type.Optional(LoadReport),
   /** Only if its memory budget is too small. */
   memoryShortage: Type.Optional(MemoryNeedView),
   /** Those that the caller does not have yet. */
@@ -83,6 +104,8 @@ export const Report = Type.Object({
 export type Interval = Type.Static<typeof Interval>;
 export type Validity = Type.Static<typeof Validity>;
 export type DriveReport = Type.Static<typeof DriveReport>;
+export type ReportedLoad = Type.Static<typeof ReportedLoad>;
+export type LoadReport = Type.Static<typeof LoadReport>;
 export type Report = Type.Static<typeof Report>;
 
 /** What the collecting node knows of a member. */

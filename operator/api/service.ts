@@ -149,6 +149,14 @@ export const Service = Type.Object(
         description: 'Interval at which nodes deliver buffered log records to buckets, including server access logs. Defaults to 60.',
       }),
     ),
+    userMetrics: Type.Optional(
+      Type.Boolean({
+        nodeKey: 's3.user_metrics',
+        description:
+          'Whether the metrics of each node name its 20 busiest users and roles. Anyone who can reach the admin port can read them. ' +
+          'Defaults to `false`. A change restarts no pod.',
+      }),
+    ),
     websiteDomains: Type.Optional(
       Type.Array(Type.String({ pattern: '^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$', maxLength: 253, expected: 'a lower-case DNS name' }), {
         maxItems: 16,

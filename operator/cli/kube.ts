@@ -45,8 +45,9 @@ export const kube: Command = {
 
 Manages OpenLakeCluster resources. The same as \`openlake kube\`. All commands but bench, enable and replace are read-only.
 
-  status   show problems, pools, members, erasure sets, healing, rebalancing, links, and the paths that data took in the last
-           15 minutes. With --json, the resource's status; without NAME, a list. Exit code 1: a cluster is not Ready
+  status   show problems, pools, members, erasure sets, healing, rebalancing, links, the paths that data took in the last
+           15 minutes, and the busiest users and buckets, which need the cluster's Secret and port forwarding. With --json, the
+           resource's status and the load; without NAME, a list. Exit code 1: a cluster is not Ready
   console  forward the web console and the S3 API to free ports on 127.0.0.1, and open a browser. Runs until Ctrl-C
   bench    measure the cluster with load from all of its nodes: throughput, IOPS at a p99 of 1 ms, CPU time, the slowest node,
            drive and link, and what limits each result. It takes about two minutes, slows other clients, and uses a temporary bucket

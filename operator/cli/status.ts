@@ -2,13 +2,14 @@
 import { count } from '../../node/text/count.ts';
 import { formatDuration } from '../../node/text/duration.ts';
 import { summarizeLink } from '../../node/text/link-summary.ts';
+import { loadLines } from '../../node/text/load-summary.ts';
 import { formatSize } from '../../node/text/size.ts';
 import { causeOf, SLOW_REMEDIES, slowEvidence, slowPart } from '../../node/text/slow-member.ts';
 import { textTable } from '../../node/text/table.ts';
 import { formatTimestamp } from '../../node/text/time.ts';
 import { transferLines } from '../../node/text/transfer-summary.ts';
 import { dataPaths } from '../local/directory/paths.ts';
-import { type DriveReport, localStatus, type NodeReport, type StatusReport } from '../local/status.ts';
+import { type DriveReport, localStatus, type NodeReport, type StatusReport, withLoad } from '../local/status.ts';
 import { type Command, DATA_OPTION, parseOptions, print, UsageError } from './command.ts';
 import { hostStatus } from './pass-on.ts';
 import { poolLines } from './pool-lines.ts';
@@ -23,13 +24,14 @@ export const status: Command = {
 Shows each node's process, endpoints, drives and restarts, and the health of each erasure set as the nodes report it.
 With several pools, also shows their states and the progress of rebalancing. With linked buckets, their states and lag.
 The data paths say which share of the last 15 minutes' bytes went by RDMA, and why the rest did not.
+Under load, it lists the busiest users and buckets of the last 10 seconds, with their refusals and rate limits.
 A set is Offline if too few of its nodes run, else Unknown until two agree on its state. Exit code 1: the cluster is not running.
 
   Ready        every set accepts writes
   Full         every set has write quorum, but at least one is out of space
   Failed       a set has no write quorum or cannot be read, or no node is ready
 
-With --config, it asks the hosts of a cluster without an operator, and shows its health, problems, nodes and data paths.
+With --config, it asks the hosts of a cluster without an operator, and shows its health, problems, nodes, data paths and load.
 Exit code 1: no host answers, or a set accepts no writes.
 
   --data DIR     the data directory (default: .openlake)
@@ -44,7 +46,8 @@ Exit code 1: no host answers, or a set accepts no writes.
     if (values.config !== undefined && values.data !== undefined)
       throw new UsageError('--config and --data are given: expected one of them');
     if (values.config !== undefined) return await hostStatus.run(args);
-    const report = await localStatus(dataPaths(values.data ?? DATA_OPTION.data.default));
+    const paths = dataPaths(values.data ?? DATA_OPTION.data.default);
+    const report = await withLoad(paths, await localStatus(paths));
     print(values.json ? JSON.stringify(report, null, 2) : describe(report));
     return report.running ? 0 : 1;
   },
@@ -94,6 +97,7 @@ function describe(report: StatusReport): string {
     ...driveReasons(report.nodes),
     ...rdmaLines(report.nodes),
     ...(report.transfers === undefined ? [] : ['', ...transferLines(report.transfers)]),
+    ...loadLines(report.load),
   ].join('\n');
 }
 

@@ -2,13 +2,14 @@
 import type { DriveView, LinkView, RdmaView } from '../../node/admin/schemas.ts';
 import { joinEndpoint } from '../../node/config/check.ts';
 import { mergeSlowMembers } from '../../node/layout/slow-members.ts';
+import type { LoadSummary } from '../../node/text/load-summary.ts';
 import type { SlowMember } from '../../node/text/slow-member.ts';
 import { summarizeTransfers, type TransferCount, type TransferSummary } from '../../node/text/transfer-summary.ts';
 import type { PoolStatus, RebalanceStatus } from '../api/rebalance.ts';
 import { drivesPerNode } from '../api/rules.ts';
 import type { MemberStatus } from '../api/status.ts';
 import { portsOf } from '../desired/config.ts';
-import { type AdminAccess, fetchInfo, fetchReports, fetchViews } from '../observe/admin-client.ts';
+import { type AdminAccess, fetchInfo, fetchLoad, fetchReports, fetchViews } from '../observe/admin-client.ts';
 import { isWritable, mergeSetViews, type SetHealth, withObjects, withStoppedNodes } from '../plan/health/sets.ts';
 import { describePools, describeRebalance } from '../plan/pools/states.ts';
 import { consoleUrl } from './console-url.ts';
@@ -83,6 +84,8 @@ export type StatusReport = {
   readonly rebalance?: RebalanceStatus;
   /** Absent if the cluster is not running. */
   readonly transfers?: TransferSummary;
+  /** The busiest users and buckets. Only after `withLoad`, and if a node has answered. */
+  readonly load?: LoadSummary;
   /** Problems with the files of the data directory. */
   readonly warnings: readonly string[];
 };
@@ -133,6 +136,16 @@ export async function localStatus(paths: DataPaths): Promise<StatusReport> {
     ...(running && { transfers: summarizeTransfers(counts, 'resource') }),
     warnings,
   };
+}
+
+/** It makes one node ask all others, which those who only wait for a state do not need. */
+export async function withLoad(paths: DataPaths, report: StatusReport): Promise<StatusReport> {
+  // The report has the warnings about these files.
+  const [state, secrets] = [readState(paths, () => undefined), readSecrets(paths, () => undefined)];
+  if (state === undefined || secrets === undefined) return report;
+  const serving = state.members.filter(({ id }) => report.nodes.some((node) => node.id === id && node.ready));
+  const load = await fetchLoad(serving, adminAccess(paths, { state, token: secrets.adminToken }));
+  return load === undefined ? report : { ...report, load };
 }
 
 export function adminAccess(paths: DataPaths, { state, token }: { readonly state: LocalState; readonly token: string }): AdminAccess {

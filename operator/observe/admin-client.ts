@@ -4,6 +4,7 @@ import type { ConfigView, HealView, InfoView, SetsView, SlotView, SurveyView } f
 import { httpRequest } from '../../node/client/http-request.ts';
 import { joinEndpoint } from '../../node/config/check.ts';
 import type { NodeReport } from '../../node/layout/progress.ts';
+import type { LoadSummary } from '../../node/text/load-summary.ts';
 import { messageOf } from '../../node/text/message-of.ts';
 import type { LayoutStatus, MemberStatus } from '../api/status.ts';
 import type { PortOffsets } from '../desired/config.ts';
@@ -80,6 +81,15 @@ function reportOf({ id }: MemberStatus, { report, config }: { readonly report: u
 export async function fetchReports(members: readonly MemberStatus[], access: AdminAccess): Promise<NodeReport[]> {
   const reports = await Promise.all(members.map((member) => getJson(member, '/v1/rebalance', access).catch(() => undefined)));
   return reports.filter((report) => report !== undefined) as NodeReport[];
+}
+
+/** Any node answers for the whole cluster. Undefined if none of these does. */
+export async function fetchLoad(members: readonly MemberStatus[], access: AdminAccess): Promise<LoadSummary | undefined> {
+  for (const member of members) {
+    const load = await getJson(member, '/v1/load', access).catch(() => undefined);
+    if (load !== undefined) return load as LoadSummary;
+  }
+  return undefined;
 }
 
 /** Whether none of the node's own drives reports missing data. */

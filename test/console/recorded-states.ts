@@ -2,7 +2,7 @@
 import type { ClusterStatus } from '../../node/cluster-api/contract.ts';
 import { withHash, withMove } from '../../node/layout/moves.ts';
 import { assess, type Observed } from '../../node/overview/assess.ts';
-import type { Interval, Observation } from '../../node/overview/report.ts';
+import type { Interval, LoadReport, Observation } from '../../node/overview/report.ts';
 import { HISTORY_MS, mergeTraffic, STEP_MS } from '../../node/overview/traffic.ts';
 import { DRIVE_BYTES, healthyCluster, NOW_MS, withDrive, withNodeDown, withReport } from '../node/overview/observations.ts';
 import { random } from '../support/random.ts';
@@ -47,6 +47,7 @@ function used(member: Observation, next: () => number): Observation {
   const growth = { bytesPerSecond: 420_000, windowSeconds: 86_400 };
   const report = member.report && {
     ...member.report,
+    load: recordedLoad(),
     transfers: [
       { flow: 'client', path: 'rdma', reason: '', bytes: 4.6e12 },
       { flow: 'client', path: 'direct', reason: '', bytes: 0.7e12 },
@@ -64,6 +65,28 @@ function used(member: Observation, next: () => number): Observation {
     })),
   };
   return { ...member, report, traffic };
+}
+
+/** A runaway lister at its rate limit, a dataset and a checkpoint. */
+function recordedLoad(): LoadReport {
+  const idle = { readBytes: 0, writeBytes: 0, refusals: 0 };
+  const lister = { ...idle, requests: 14_200, refusals: 13_900 };
+  const dataset = { ...idle, requests: 9100, readBytes: 52e9 };
+  const checkpoint = { ...idle, requests: 310, readBytes: 0.4e9, writeBytes: 21e9 };
+  return {
+    seconds: 10,
+    users: [
+      { name: 'user search.indexer', ...lister, requestsPerSecondLimit: 120 },
+      { name: 'user vision.loader', ...dataset },
+      { name: 'role trainer', ...checkpoint, bytesPerSecondLimit: 2 ** 40 },
+      { name: 'root', ...idle, requests: 12 },
+    ],
+    buckets: [
+      { name: 'crawl', ...lister },
+      { name: 'datasets', ...dataset },
+      { name: 'checkpoints', ...checkpoint },
+    ],
+  };
 }
 
 function degraded(cluster: Observed): Observed {

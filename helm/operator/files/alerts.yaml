@@ -329,9 +329,18 @@ groups:
           summary: "Cluster {{ $labels.namespace }}/{{ $labels.openlake_cluster }}: {{ $value | humanizePercentage }} of the {{ $labels.flow }} bytes that could use RDMA take a slower path"
           runbook_url: RUNBOOK_URL#rdma-falls-back
       - alert: OpenLakeRequestsFail
+        # Rate limits refuse requests on purpose, under the operation Refused. So it is left out on nodes that refuse users' requests.
+        # Subtracting these instead would leave a remainder, because their counters lag by up to two seconds.
         expr: |
-          sum by (namespace, openlake_cluster) (rate(openlake_s3_request_errors_total[5m]))
-            / sum by (namespace, openlake_cluster) (rate(openlake_s3_requests_total[5m])) > 0.01
+          sum by (namespace, openlake_cluster) (
+            rate(openlake_s3_request_errors_total{operation!="Refused"}[5m])
+              or (rate(openlake_s3_request_errors_total[5m])
+                unless on (namespace, openlake_cluster, node_name) rate(openlake_user_refusals_total[5m]) > 0)
+          ) / sum by (namespace, openlake_cluster) (
+            rate(openlake_s3_requests_total{operation!="Refused"}[5m])
+              or (rate(openlake_s3_requests_total[5m])
+                unless on (namespace, openlake_cluster, node_name) rate(openlake_user_refusals_total[5m]) > 0)
+          ) > 0.01
         for: 10m
         labels:
           severity: warning

@@ -41,6 +41,31 @@ panels:
         legend: written
       - expr: sum(rate(openlake_s3_response_bytes_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
         legend: read
+  - title: Busiest users, requests and refusals
+    unit: reqps
+    queries:
+      # All users are `(others)` unless service.userMetrics is set.
+      - expr: topk(10, sum by (user) (rate(openlake_user_requests_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval])) > 0)
+        legend: "{{user}}"
+      - expr: topk(10, sum by (user) (rate(openlake_user_refusals_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval])) > 0)
+        legend: "{{user}} refused"
+  - title: Busiest users, throughput
+    unit: Bps
+    queries:
+      - expr: topk(10, sum by (user, direction) (rate(openlake_user_transfer_bytes_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval])) > 0)
+        legend: "{{user}} {{direction}}"
+  - title: Busiest buckets, requests and refusals
+    unit: reqps
+    queries:
+      - expr: topk(10, sum by (bucket) (rate(openlake_bucket_requests_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval])) > 0)
+        legend: "{{bucket}}"
+      - expr: topk(10, sum by (bucket) (rate(openlake_bucket_refusals_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval])) > 0)
+        legend: "{{bucket}} refused"
+  - title: Busiest buckets, throughput
+    unit: Bps
+    queries:
+      - expr: topk(10, sum by (bucket, direction) (rate(openlake_bucket_transfer_bytes_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval])) > 0)
+        legend: "{{bucket}} {{direction}}"
   - title: Data paths
     unit: Bps
     queries:

@@ -11,6 +11,7 @@ import { viewCache } from '../caches.ts';
 import { counterOf, hintsHeld, viewHeal } from '../heal.ts';
 import { viewLifecycle } from '../lifecycle.ts';
 import { viewLinks } from '../links.ts';
+import { LoadView } from '../load-schema.ts';
 import { isNic, shortageOf } from '../memory-advice.ts';
 import type { NodeState } from '../node-state.ts';
 import { viewRebalance } from '../rebalance.ts';
@@ -40,7 +41,7 @@ const SetsQuery = Type.Object({ scope: Type.Enum(['all', 'own'], { default: 'all
 const security = [{ token: [] }];
 const responses = <T>(view: T): { readonly 200: T; readonly 401: typeof ErrorView } => ({ 200: view, 401: ErrorView });
 
-/** /info, /sets, /heal, /rebalance, /buckets, /lifecycle, /config, /host, /survey, /remains, /drain */
+/** /info, /sets, /heal, /rebalance, /buckets, /load, /lifecycle, /config, /host, /survey, /remains, /drain */
 export function addViewRoutes(server: TypedServer, state: NodeState): void {
   server.get(
     '/info',
@@ -103,6 +104,11 @@ export function addViewRoutes(server: TypedServer, state: NodeState): void {
       return { ...usage, ...aliases, maxObjects, maxBytes, ...(cache && { cache: viewCache(cache) }) };
     });
     return { buckets: views, missingSets };
+  });
+
+  server.get('/load', { schema: { summary: 'The busiest users and buckets', security, response: responses(LoadView) } }, async () => {
+    const load = await state.clusterLoad();
+    return { ...load, users: [...load.users], buckets: [...load.buckets] };
   });
 
   server.get('/lifecycle', { schema: { summary: 'Removals by lifecycle rules', security, response: responses(LifecycleView) } }, async () =>

@@ -1,5 +1,6 @@
-/** `kubectl openlake status`: describes clusters by the status of their resources and their latest warnings. */
+/** `kubectl openlake status`: describes clusters by the status of their resources, their latest warnings and their load. */
 import type { CoreV1Event } from '@kubernetes/client-node';
+import { loadLines } from '../../../node/text/load-summary.ts';
 import { messageOf } from '../../../node/text/message-of.ts';
 import type { ClusterStatus } from '../../api/status.ts';
 import { resourcePath, resources } from '../../kube/resources.ts';
@@ -7,6 +8,7 @@ import { LocalError } from '../../local/local-error.ts';
 import type { RawCluster } from '../../observe/observe.ts';
 import type { Access } from './access.ts';
 import { describeCluster, type Warning } from './describe-cluster.ts';
+import { readLoad } from './load.ts';
 
 const SHOWN_EVENTS = 5;
 
@@ -18,14 +20,26 @@ export async function showStatus(
   const clusters = await readClusters(access, options.name);
   if (clusters.length === 0) throw new LocalError(`There is no OpenLakeCluster in namespace ${access.namespace}: expected -n NAMESPACE`);
   if (options.json) {
-    const statuses = clusters.map(({ metadata, status }) => ({ name: metadata?.name, namespace: metadata?.namespace, status }));
+    const statuses = await Promise.all(clusters.map((cluster) => statusJson(access, cluster)));
     options.print(JSON.stringify(options.name === undefined ? statuses : statuses[0], null, 2));
   } else {
-    options.print((await Promise.all(clusters.map((cluster) => statusText(access, cluster)))).join('\n\n'));
+    options.print((await Promise.all(clusters.map((cluster) => statusWithLoad(access, cluster)))).join('\n\n'));
   }
   return clusters.every((cluster) => isReady(cluster.status)) ? 0 : 1;
 }
 
+async function statusJson(access: Access, cluster: RawCluster): Promise<object> {
+  const { load, problem } = await readLoad(access, cluster);
+  return { name: cluster.metadata?.name, namespace: cluster.metadata?.namespace, status: cluster.status, load, loadProblem: problem };
+}
+
+async function statusWithLoad(access: Access, cluster: RawCluster): Promise<string> {
+  const [text, { load, problem }] = await Promise.all([statusText(access, cluster), readLoad(access, cluster)]);
+  const missing = problem === undefined ? [] : ['', `The busiest users and buckets cannot be shown: ${problem}`];
+  return [text, ...loadLines(load), ...missing].join('\n');
+}
+
+/** Without the load, so that a support bundle gets no names of users from it. */
 export async function statusText(access: Access, cluster: RawCluster): Promise<string> {
   return describeCluster(cluster, await readWarnings(access, cluster));
 }

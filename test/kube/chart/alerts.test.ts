@@ -111,6 +111,12 @@ const harmless = Object.entries(FLOWS).flatMap(([flow, { reasons }]) =>
   ),
 );
 
+const refused = {
+  [`openlake_s3_requests_total{${node(2)},operation="Refused"}`]: growing(600_000),
+  [`openlake_s3_request_errors_total{${node(2)},operation="Refused"}`]: growing(600_000),
+};
+const rateLimited = { [`openlake_user_refusals_total{${node(2)},user="(others)"}`]: growing(590_000) };
+
 /** Cases that differ from a healthy cluster, each with the alerts that must fire. */
 const cases: readonly { readonly name: string; readonly samples: Samples; readonly fires: readonly string[] }[] = [
   { name: 'a healthy cluster', samples: {}, fires: [] },
@@ -338,6 +344,13 @@ const cases: readonly { readonly name: string; readonly samples: Samples; readon
   {
     name: 'failing requests',
     samples: { [`openlake_s3_request_errors_total{${node(2)},operation="HeadObject"}`]: growing(60) },
+    fires: ['OpenLakeRequestsFail'],
+  },
+  { name: 'a rate limit that refuses most requests', samples: { ...refused, ...rateLimited }, fires: [] },
+  { name: 'requests that fail before their operation is known', samples: refused, fires: ['OpenLakeRequestsFail'] },
+  {
+    name: 'failing requests beside a rate limit',
+    samples: { ...refused, ...rateLimited, [`openlake_s3_request_errors_total{${node(2)},operation="HeadObject"}`]: growing(60) },
     fires: ['OpenLakeRequestsFail'],
   },
   { name: 'operators of which none leads', samples: { [leader]: steady(0) }, fires: ['OpenLakeOperatorAbsent'] },

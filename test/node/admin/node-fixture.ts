@@ -109,6 +109,7 @@ export function nodeState(overrides: Partial<NodeState> = {}): NodeState {
     isBootstrapped: () => true,
     uptimeSeconds: () => 12.5,
     status: async () => healthyStatus(),
+    clusterLoad: async () => ({ periodSeconds: 10, missingNodes: 0, users: [], buckets: [] }),
     recentTransfers: () => [{ flow: 'peer', path: 'tcp', reason: 'memory', bytes: 2 ** 20 }],
     memory: () => ({
       allocatedBytes: 30_000,

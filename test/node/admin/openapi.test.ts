@@ -24,6 +24,7 @@ test('the OpenAPI document names every route', async () => {
     '/v1/host',
     '/v1/info',
     '/v1/lifecycle',
+    '/v1/load',
     '/v1/rebalance',
     '/v1/remains',
     '/v1/sets',

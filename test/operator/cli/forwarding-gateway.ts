@@ -1,5 +1,5 @@
 /**
- * An API server address for `kubectl openlake console`. Reads go to the test's API server. Port forwarding, which needs a kubelet, is
+ * An API server address for `kubectl openlake`. Reads go to the test's API server. Port forwarding, which needs a kubelet, is
  * served here with the kubelet's WebSocket protocol.
  */
 import { spawn } from 'node:child_process';
@@ -40,8 +40,7 @@ export type RunningPlugin = AsyncDisposable & {
   readonly interrupt: () => Promise<number | null>;
 };
 
-/** Runs the command, without a browser, until it has printed its URL or has ended. */
-export async function startConsolePlugin(backend: Backend): Promise<RunningPlugin> {
+export async function openGateway(backend: Backend): Promise<Disposable & { readonly kubeconfig: string }> {
   const gateway = await startGateway(backend);
   const folder = mkdtempSync(path.join(tmpdir(), 'openlake-console-plugin-'));
   const kubeconfig = path.join(folder, 'kubeconfig');
@@ -49,6 +48,17 @@ export async function startConsolePlugin(backend: Backend): Promise<RunningPlugi
   const contexts = [{ name: 'test', context: { cluster: 'test', user: 'test', namespace: backend.namespace } }];
   const users = [{ name: 'test', user: {} }];
   writeFileSync(kubeconfig, JSON.stringify({ clusters: [{ name: 'test', cluster }], users, contexts, 'current-context': 'test' }));
+  const close = (): void => {
+    gateway.close();
+    rmSync(folder, { recursive: true, force: true });
+  };
+  return { kubeconfig, [Symbol.dispose]: close };
+}
+
+/** Runs the command, without a browser, until it has printed its URL or has ended. */
+export async function startConsolePlugin(backend: Backend): Promise<RunningPlugin> {
+  const gateway = await openGateway(backend);
+  const { kubeconfig } = gateway;
   const main = fileURLToPath(new URL('../../../operator/cli/main.ts', import.meta.url));
   const child = spawn(process.execPath, [main, 'kube', 'console', '--no-browser', '--kubeconfig', kubeconfig]);
   const ended = once(child, 'close');
@@ -73,8 +83,7 @@ export async function startConsolePlugin(backend: Backend): Promise<RunningPlugi
     [Symbol.asyncDispose]: async () => {
       child.kill('SIGKILL');
       await ended;
-      gateway.close();
-      rmSync(folder, { recursive: true, force: true });
+      gateway[Symbol.dispose]();
     },
   };
 }

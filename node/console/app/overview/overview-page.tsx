@@ -12,6 +12,7 @@ import { bucketArn, usePermissions } from '../session/permissions.ts';
 import { StatusBadge } from '../ui/badges.tsx';
 import { Page, Section } from '../ui/page.tsx';
 import { EmptyState, ErrorAlert, explainPath, Loading } from '../ui/states.tsx';
+import { Busiest } from './busiest.tsx';
 import { CapacityCard } from './capacity.tsx';
 import { ClusterPicture } from './cluster-picture.tsx';
 import { DataPaths } from './data-paths.tsx';
@@ -79,6 +80,7 @@ function Overview({ mayCreateBucket }: { readonly mayCreateBucket: boolean }): J
         )}
         {mayCreateBucket && !isStale && status.state === 'Healthy' && <FirstBucket />}
         <Traffic points={status.traffic} />
+        {status.load !== undefined && <Busiest load={status.load} />}
         {status.transfers !== undefined && <DataPaths transfers={status.transfers} />}
         <ClusterPicture status={status} isStale={isStale} />
       </div>
