@@ -1,7 +1,7 @@
 /**
  * Authenticates the requests of nodes to each other. They cannot verify each other's admin ports (ask-node.ts), so they send an HMAC under
  * the admin token instead of the token. A proof allows only one request on one node, for a few minutes: a GET of one URL, or a POST of
- * one body to a route of a benchmark.
+ * one body to a route of a benchmark or of rate shares.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 

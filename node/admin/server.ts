@@ -52,6 +52,13 @@ export async function createAdminServer(state: NodeState, addMore?: (server: Typ
   return server;
 }
 
+/** Authenticates the routes of `scope`, whose handlers get the body as text, because a proof covers that. */
+export function acceptProvenPosts(scope: FastifyInstance, state: NodeState): void {
+  scope.removeAllContentTypeParsers();
+  scope.addContentTypeParser('*', { parseAs: 'string' }, (_request, body, done) => done(null, body));
+  scope.addHook('preValidation', authentication(state));
+}
+
 /** The hook of every route that is not public. A POST can have a proof only where this runs after its body was read as text. */
 export function authentication(state: NodeState): (request: FastifyRequest, reply: FastifyReply) => Promise<void> {
   return async ({ raw, method, url, headers, body }, reply) => {

@@ -2,7 +2,7 @@
 import type { FastifyInstance } from 'fastify';
 import { Compile } from 'typebox/compile';
 import { type NodeState, NotStartedError } from '../admin/node-state.ts';
-import { authentication } from '../admin/server.ts';
+import { acceptProvenPosts } from '../admin/server.ts';
 import { BENCH_ROUTE, bucketOf, LEASE_MS, REQUESTS, type Replies, type Requests } from '../benchmark/contract.ts';
 import { every, monotonicMs } from '../engine/clock.ts';
 import { parseJson } from '../text/json.ts';
@@ -29,10 +29,7 @@ export class GeneratorService {
 
   async addRoutes(server: FastifyInstance): Promise<void> {
     await server.register(async (scope) => {
-      // A proof covers the text of the body.
-      scope.removeAllContentTypeParsers();
-      scope.addContentTypeParser('*', { parseAs: 'string' }, (_request, body, done) => done(null, body));
-      scope.addHook('preValidation', authentication(this.#state));
+      acceptProvenPosts(scope, this.#state);
       scope.get(BENCH_ROUTE, { schema: { hide: true } }, () => {
         this.#requireReady();
         return ownProfile(this.#state);
