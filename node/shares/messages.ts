@@ -2,7 +2,7 @@
  * What a node and the allocator exchange (rate-limits.md). Rates are fractions of their limit, and amounts are seconds of it, so one rule
  * serves requests and bytes, and a changed limit needs no message.
  */
-import Type from 'typebox';
+import { Type } from 'typebox';
 
 export const SHARES_ROUTE = '/rate-shares';
 /** A node with more limits in use reports them in turns. */

@@ -21,6 +21,7 @@ const WARN_AFTER_MS = 15_000;
 
 type Log = { readonly [Level in 'info' | 'warn']: (event: string, fields: Readonly<Record<string, string>>) => void };
 type DataPlane = Pick<Engine, 'takeRateDemands' | 'setRateShares'>;
+type Peer = Pick<PeerStatus, 'node' | 'connected'>;
 
 export class ShareService {
   readonly #state: NodeState;
@@ -62,7 +63,7 @@ export class ShareService {
     this.#sampling = every(SAMPLE_PERIOD_MS, sample, { background: true });
   }
 
-  seePeers(peers: readonly PeerStatus[]): void {
+  seePeers(peers: readonly Peer[]): void {
     this.#allocator.see(this.#view(peers));
   }
 
@@ -71,7 +72,7 @@ export class ShareService {
     for (const agent of Object.values(this.#agents)) agent.destroy();
   }
 
-  #view(peers: readonly PeerStatus[]): View {
+  #view(peers: readonly Peer[]): View {
     const { node: own, nodes } = this.#state.config();
     const members = new Set([own.id, ...nodes.map(({ id }) => id)]);
     const connected = peers.filter((peer) => peer.connected && peer.node !== own.id && members.has(peer.node)).map(({ node }) => node);
