@@ -1,6 +1,7 @@
 //! The engine that JavaScript starts, and its calls.
 
 mod links;
+mod load;
 mod requesters;
 mod revocations;
 mod storage_network;

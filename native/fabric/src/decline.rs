@@ -17,17 +17,20 @@ pub enum Decline {
     /// The node cannot connect to the client's endpoint, or avoids it after a failure.
     Unreachable,
     TransferFailed,
+    /// The user or the bucket has a limit of bytes per second, by which only relayed bodies are paced.
+    RateLimited,
 }
 
 impl Decline {
     /// In the order of their numbers.
-    pub const ALL: [Decline; 6] = [
+    pub const ALL: [Decline; 7] = [
         Decline::RdmaOff,
         Decline::NetworkNotAllowed,
         Decline::TlsRequired,
         Decline::UnsupportedToken,
         Decline::Unreachable,
         Decline::TransferFailed,
+        Decline::RateLimited,
     ];
 
     /// Its name in headers and metrics.
@@ -39,6 +42,7 @@ impl Decline {
             Decline::UnsupportedToken => "unsupported_token",
             Decline::Unreachable => "unreachable",
             Decline::TransferFailed => "transfer_failed",
+            Decline::RateLimited => "rate_limited",
         }
     }
 

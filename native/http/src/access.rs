@@ -12,6 +12,7 @@
 //! identify.rs     finds the owner of an access key
 //! ```
 
+pub(crate) mod admit;
 pub(crate) mod authorize;
 pub(crate) mod context;
 pub(crate) mod evaluate;

@@ -3,9 +3,11 @@
 pub(crate) mod terms;
 
 use crate::control::terms::AccessTerms;
+use crate::message::sub_resources::SUB_RESOURCES;
 use crate::{AbortedResponse, SlowRequest};
 use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
+use openlake_qos::User;
 
 /// An authenticated request for the control plane. Its body was read whole, up to `Limits::control_body_bytes`, and verified.
 #[derive(Clone, Debug)]
@@ -27,10 +29,25 @@ pub struct ControlRequest {
     pub access_key: String,
     /// The caller as `openlake_policy` names it: `root`, `user alice`, `anonymous`.
     pub principal: String,
+    /// In whose turn the request waits.
+    pub user: User,
     /// Set for temporary credentials: the role session name, or empty if no role was assumed.
     pub session: Option<String>,
     /// Set if the control plane has permissions to evaluate, such as one for each key that the body names.
     pub terms: Option<AccessTerms>,
+}
+
+impl ControlRequest {
+    /// The most keys that it may return, if it lists objects, versions or uploads.
+    pub fn max_listed_keys(&self) -> Option<u64> {
+        let is_setting = |name: &str| !["versions", "uploads"].contains(&name) && SUB_RESOURCES.iter().any(|known| known.name == name);
+        let is_of_bucket = self.method == "GET" && self.bucket.is_some() && self.key.is_none();
+        if !is_of_bucket || self.query.iter().any(|(name, _)| is_setting(name)) {
+            return None;
+        }
+        let limit = self.query.iter().find(|(name, _)| name == "max-keys" || name == "max-uploads");
+        Some(limit.and_then(|(_, value)| value.parse().ok()).unwrap_or(u64::MAX))
+    }
 }
 
 /// The control plane's reply. It is sent as it is, with `content-length` and the request id added.

@@ -14,7 +14,7 @@
 //!           message/      HTTP's own text: heads, URIs, headers, chunks, replies
 //! ```
 //!
-//! `state` is shared by the connections of a core, `metrics` and `logs` record requests, and `errors` lists the S3 errors of the data
+//! `state` is shared by the connections of a core, `metrics` and `logs` record requests, `load` counts and limits them by user and bucket, and `errors` lists the S3 errors of the data
 //! plane. `objects`, `control`, `tables` and `tls` are the crate's inputs: the object layer, the control plane, its settings and a
 //! certificate. Error bodies come from a template in the tables.
 
@@ -26,6 +26,7 @@ mod body;
 mod control;
 mod direct;
 mod errors;
+mod load;
 mod logs;
 mod message;
 mod metrics;
@@ -43,6 +44,9 @@ pub use body::offload::DigestCores;
 pub use control::terms::{AccessTerms, Evaluation, Permission};
 pub use control::{Control, ControlReply, ControlRequest, KeyUse, NoReply};
 pub use errors::{describe, error_codes, unknown_outcome};
+pub use load::ledger::{LoadLedger, RateDemand, RateShare, SubjectId};
+pub use load::subject::SubjectKind;
+pub use load::tally::Load;
 pub use logs::collector::LogCollector;
 pub use metrics::aborts::{AbortCause, AbortCounters, AbortedResponse};
 pub use metrics::counters::ServerCounters;

@@ -69,8 +69,10 @@ pub(crate) struct Request<'r> {
     pub framing: Framing,
     pub payload_hash: PayloadHash,
     chunk_signer: Option<ChunkSigner>,
-    /// The bucket's access settings when the request was authorized.
-    access: Cell<Access>,
+    /// Whether a limit of bytes applies, so that the body must pass through this node.
+    pub is_paced: Cell<bool>,
+    /// The bucket when the request was authorized, if it existed.
+    view: Cell<Option<BucketView>>,
 }
 
 impl<'r> Request<'r> {
@@ -142,7 +144,8 @@ impl<'r> Request<'r> {
             framing: head.framing,
             payload_hash,
             chunk_signer,
-            access: Cell::new(Access::Owner),
+            is_paced: Cell::new(false),
+            view: Cell::new(None),
         })
     }
 
@@ -192,7 +195,8 @@ impl<'r> Request<'r> {
             framing: Framing::None,
             payload_hash: PayloadHash::Unsigned,
             chunk_signer: None,
-            access: Cell::new(Access::Owner),
+            is_paced: Cell::new(false),
+            view: Cell::new(None),
         }
     }
 
@@ -237,7 +241,8 @@ impl<'r> Request<'r> {
             framing: Framing::None,
             payload_hash: self.payload_hash,
             chunk_signer: None,
-            access: self.access.clone(),
+            is_paced: self.is_paced.clone(),
+            view: self.view.clone(),
         }
     }
 
@@ -268,9 +273,12 @@ impl<'r> Request<'r> {
             };
         }
     }
-    /// Records the revision of the bucket's access settings under which the request was authorized.
-    pub(crate) fn note_access(&self, access: Access) {
-        self.access.set(if self.caller.is_owner() { Access::Owner } else { access });
+    /// Records the view of the bucket under which the request is authorized.
+    pub(crate) fn note_view(&self, view: BucketView) {
+        self.view.set(Some(view));
+    }
+    pub(crate) fn authorized_view(&self) -> Option<BucketView> {
+        self.view.get()
     }
     /// The view of a bucket on whose terms its objects are read for this client.
     pub(crate) fn as_seen(&self, view: BucketView) -> BucketView {
@@ -286,7 +294,8 @@ impl<'r> Request<'r> {
     /// The bucket of a name, for an operation that this request was allowed. Fails if its rules have changed since.
     pub(crate) async fn bucket(&self, objects: &impl Objects, name: &str) -> Result<BucketView, StoreError> {
         let view = objects.bucket(name).await?;
-        match self.access.get() {
+        let authorized = self.view.get().filter(|_| !self.caller.is_owner());
+        match authorized.map_or(Access::Owner, |authorized| authorized.access) {
             authorized if authorized == Access::Owner || authorized == view.access => Ok(self.as_seen(view)),
             _ => Err(StoreError::Unavailable(
                 "the bucket's access settings changed during the request".to_owned(),

@@ -14,6 +14,7 @@ pub(crate) mod request_log;
 mod shard_exchange;
 
 use crate::body::offload::DigestCores;
+use crate::load::ledger::LoadLedger;
 use crate::logs::collector::LogCollector;
 use crate::metrics::counters::ServerCounters;
 use crate::objects::Objects;
@@ -42,6 +43,8 @@ pub struct ServerOptions {
     pub tables: Arc<Tables>,
     /// The same for all cores of a node.
     pub logs: Arc<LogCollector>,
+    /// The same for all cores of a node.
+    pub load: Arc<LoadLedger>,
 }
 
 /// [`ServerState`] without its type parameter, so that [`Server`] needs none.
@@ -135,7 +138,14 @@ impl Server {
         let limits = &options.tables.limits;
         // An eighth of the shortest limit: timeouts are at most 12 % late.
         let period = u64::from(limits.head_timeout_ms.min(limits.idle_timeout_ms) / 8).clamp(5, 250);
-        let state = Rc::new(ServerState::new(runtime, objects, control, options.tables, options.logs));
+        let state = Rc::new(ServerState::new(
+            runtime,
+            objects,
+            control,
+            options.tables,
+            options.logs,
+            options.load,
+        ));
         accept::open(&state, listener);
         accept::adopt_handovers(&state);
         let watched = state.clone();

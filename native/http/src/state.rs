@@ -2,33 +2,40 @@
 
 pub(crate) mod bucket_policies;
 pub(crate) mod drain;
-pub(crate) mod lifecycle_rules;
+pub(crate) mod parsed_settings;
 pub(crate) mod rdma_sessions;
 pub(crate) mod settings;
 pub(crate) mod signers;
+pub(crate) mod subjects;
 pub(crate) mod transfer_cores;
 
 use crate::Control;
 use crate::Tables;
 use crate::body::offload::Digester;
+use crate::load::ledger::LoadLedger;
 use crate::logs::collector::LogCollector;
 use crate::logs::known_logs::KnownLogs;
 use crate::metrics::counters::Counters;
 use crate::state::bucket_policies::KnownPolicies;
 use crate::state::drain::Drain;
-use crate::state::lifecycle_rules::KnownLifecycleRules;
+use crate::state::parsed_settings::ParsedSettings;
 use crate::state::rdma_sessions::Sessions;
 use crate::state::settings::Settings;
 use crate::state::signers::KnownSigners;
+use crate::state::subjects::Subjects;
 use crate::state::transfer_cores::TransferCores;
 use crate::transport::timer::{Timer, Timers};
 use openlake_fabric::{QueuePairs, Regions, Unreachable};
 use openlake_io::Runtime;
 use openlake_io::http_date::http_date;
-use openlake_object::{AddressCredits, Stalls};
+use openlake_object::{AddressCredits, LifecycleRules, Stalls};
 use std::cell::{Cell, OnceCell, RefCell};
 use std::rc::Rc;
 use std::sync::Arc;
+use std::time::Duration;
+
+/// Lifecycle rules only add headers to replies, so a request waits at most this long for them.
+const LIFECYCLE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The value of `x-amz-request-id`.
 pub(crate) struct RequestId([u8; 16]);
@@ -65,7 +72,9 @@ pub(crate) struct ServerState<O> {
     pub queue_pairs: RefCell<(Rc<dyn QueuePairs>, Arc<Sessions>)>,
     /// The cache of bucket policies.
     pub policies: KnownPolicies,
-    pub lifecycle_rules: KnownLifecycleRules,
+    /// `None`: the bucket has no rules.
+    pub lifecycle_rules: ParsedSettings<Option<Rc<LifecycleRules>>>,
+    pub subjects: Subjects,
     /// Users and roles, by their access keys.
     pub signers: KnownSigners,
     /// Which buckets have a log.
@@ -85,6 +94,7 @@ impl<O> ServerState<O> {
         control: Rc<dyn Control>,
         tables: Arc<Tables>,
         collector: Arc<LogCollector>,
+        load: Arc<LoadLedger>,
     ) -> ServerState<O> {
         ServerState {
             runtime: runtime.clone(),
@@ -102,7 +112,8 @@ impl<O> ServerState<O> {
             stalls: RefCell::default(),
             queue_pairs: RefCell::new((Rc::new(no_rdma()), Arc::default())),
             policies: KnownPolicies::default(),
-            lifecycle_rules: KnownLifecycleRules::default(),
+            lifecycle_rules: ParsedSettings::new("lifecycle", LIFECYCLE_TIMEOUT),
+            subjects: Subjects::new(runtime, load),
             signers: KnownSigners::default(),
             logs: Rc::default(),
             collector,

@@ -1,7 +1,7 @@
 //! Requests and messages for the control plane.
 
 mod key_service;
-pub(crate) mod line;
+mod listings;
 pub(crate) mod log_limit;
 pub(crate) mod message;
 pub(crate) mod port;

@@ -17,7 +17,7 @@ use crate::node::drive_record::DriveRecord;
 use crate::node::places::Places;
 use crate::plan::NodePlan;
 use openlake_fabric::SharedEndpoints;
-use openlake_http::{ControlReply, DigestCores, LogCollector, Tables, TransferCores};
+use openlake_http::{ControlReply, DigestCores, LoadLedger, LogCollector, Tables, TransferCores};
 use openlake_io::{RemoteHandle, Runtime};
 use openlake_object::{MasterKey, NodeLinks, NodeState, RebalanceOptions};
 use openlake_peer::{AddressCredits, Clock, ClusterLayout, Fences, IncarnationMap, PeerTls, SharedPort};
@@ -58,6 +58,8 @@ pub struct Node {
     pub(crate) port: Arc<SharedPort>,
     /// Lines that wait for their delivery into buckets.
     pub(crate) logs: Arc<LogCollector>,
+    /// The load of users and buckets, and their rate limits.
+    pub load: Arc<LoadLedger>,
     pub(crate) digest_cores: DigestCores,
     pub(crate) transfer_cores: TransferCores,
     /// Paces the RDMA clients that state no credit.
@@ -88,6 +90,7 @@ impl Node {
             fences,
             port: SharedPort::new(plan.settings.receive_window_bytes),
             logs: Arc::default(),
+            load: Arc::default(),
             digest_cores: DigestCores::new(plan.cores),
             transfer_cores: TransferCores::new(plan.cores),
             address_credits: Arc::default(),

@@ -7,7 +7,6 @@ pub(crate) mod encryption;
 pub(crate) mod held_memory;
 pub(crate) mod lease;
 pub(crate) mod memory;
-pub(crate) mod memory_waits;
 pub(crate) mod stored;
 pub(crate) mod stream;
 pub(crate) mod stripe;

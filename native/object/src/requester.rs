@@ -4,6 +4,7 @@
 //! preceded by [`check_requester`]. The requester belongs to the task, not to an argument, so that no operation can forget to pass it on.
 //! Tasks that it spawns have none.
 
+pub(crate) mod account;
 mod stalls;
 
 pub use stalls::Stalls;

@@ -12,6 +12,7 @@ pub(crate) mod coordinator;
 pub(crate) mod deadline;
 pub(crate) mod degraded_reads;
 pub(crate) mod destination;
+pub(crate) mod drive_queues;
 pub(crate) mod grants;
 pub(crate) mod hedge_budget;
 pub(crate) mod hints;

@@ -26,6 +26,7 @@ mod writes;
 use crate::admission::{Intent, destination_of, operation_on};
 use crate::body::byte_span::ByteSpan;
 use crate::body::held_memory::HeldMemory;
+use crate::body::memory::BodyKind;
 use crate::bucket::buckets::Buckets;
 use crate::bucket::quota_check::Quotas;
 use crate::bucket::settings_cache::SettingsCache;
@@ -238,7 +239,7 @@ impl Store {
     }
     /// Waits for memory for a body that the caller buffers entirely.
     pub fn hold_memory(&self, bytes: u64) -> Pending<'_, HeldMemory> {
-        Box::pin(async move { self.coordinator.admit(bytes).await.map(HeldMemory::new) })
+        Box::pin(async move { self.coordinator.admit(BodyKind::Upload, bytes).await.map(HeldMemory::new) })
     }
     /// Whether `bytes` of that memory could be used to read ahead: no body waits, and enough would remain for what bodies need.
     pub fn has_spare_memory(&self, bytes: usize) -> bool {

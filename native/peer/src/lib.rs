@@ -51,6 +51,7 @@ pub use flow::credit::DEFAULT_BUDGET_BYTES;
 pub use handshake::Versions;
 pub use local::{Answering, LocalDrive, SlotServer};
 pub use mesh::{Mesh, MeshOptions};
+pub use openlake_qos::User;
 pub use port::{Grant, GrantCounts, Port, PortStatus, SharedPort, Urgency};
 pub use rdma::client_credit::{AddressCredits, ClientCredit};
 pub use rdma::client_region::{CLIENT_KEEPALIVE_TIMEOUT, ClientRegion, RDMA_QUARANTINE};

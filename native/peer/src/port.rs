@@ -8,14 +8,15 @@
 //! Only the receiver knows all traffic in flight to it, so it decides who may send. Data that a switch would queue and then drop (incast)
 //! waits here or on the drives instead. Small transfers need no grant.
 
-mod fair_queue;
+mod grant_queue;
 
-pub use fair_queue::Urgency;
+pub use grant_queue::Urgency;
 
-use fair_queue::{FairQueue, Waiting};
 use futures_channel::oneshot;
+use grant_queue::GrantQueue;
 use openlake_drive::mutation::{Mutation, is_on};
 use openlake_io::{Instant, ReceiveWindow, Runtime};
+use openlake_qos::User;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
@@ -57,7 +58,7 @@ struct Ledger {
     window: ReceiveWindow,
     /// How long a grant counts against the receive window at most.
     counted_for: Duration,
-    queue: FairQueue<Asked>,
+    queue: GrantQueue<Asked>,
     /// The grants that count against the receive window, in the order of issue.
     out: BTreeMap<u64, Out>,
     out_bytes: u64,
@@ -121,7 +122,7 @@ impl SharedPort {
         let ledger = Mutex::new(Ledger {
             window: ReceiveWindow::new(window_bytes),
             counted_for,
-            queue: FairQueue::default(),
+            queue: GrantQueue::default(),
             out: BTreeMap::new(),
             out_bytes: 0,
             late: None,
@@ -154,12 +155,10 @@ impl SharedPort {
         (ledger.queue.is_empty() && ledger.has_room_for(bytes)).then(|| ledger.give(self, source, bytes))
     }
 
-    fn ask(self: &Arc<Self>, bytes: u64, asked: Asked) {
+    fn ask(self: &Arc<Self>, user: User, bytes: u64, asked: Asked) {
         self.change(|ledger| {
             ledger.move_to(asked.since);
-            ledger
-                .queue
-                .enter(asked.source.node, asked.source.urgency, Waiting { bytes, waiter: asked });
+            ledger.queue.enter((user, asked.source.node), asked.source.urgency, bytes, asked);
         });
     }
 
@@ -184,12 +183,12 @@ impl SharedPort {
         let mut granted = Vec::new();
         let mut ledger = self.lock();
         change(&mut ledger);
-        while let Some(first) = ledger.queue.first() {
-            let (bytes, is_there) = (first.bytes, !first.waiter.granted.is_canceled());
+        while let Some((bytes, first)) = ledger.queue.first() {
+            let is_there = !first.granted.is_canceled();
             if is_there && !ledger.has_room_for(bytes) {
                 break;
             }
-            if let Some(Waiting { waiter, .. }) = ledger.queue.take_first(is_there)
+            if let Some(waiter) = ledger.queue.take_first(is_there)
                 && is_there
             {
                 let waited_ns = ledger.now.since(waiter.since).as_nanos() as u64;
@@ -280,6 +279,11 @@ impl Port {
     /// Waits until `node` may send `bytes` to this node. Bytes that are needed together must use one grant: waiting for a second grant
     /// while holding the first can deadlock.
     pub async fn request_grant(&self, node: u32, urgency: Urgency, bytes: u64) -> Grant {
+        self.request_grant_for(User::NODE, node, urgency, bytes).await
+    }
+
+    /// The same for the bytes of a user's request.
+    pub async fn request_grant_for(&self, user: User, node: u32, urgency: Urgency, bytes: u64) -> Grant {
         let source = Source {
             node,
             urgency,
@@ -290,7 +294,7 @@ impl Port {
         }
         let (granted, claim) = oneshot::channel();
         let since = self.runtime.now();
-        self.shared.ask(bytes, Asked { source, since, granted });
+        self.shared.ask(user, bytes, Asked { source, since, granted });
         let runtime = self.runtime.clone();
         Grant {
             claim: self.wait(claim).await,

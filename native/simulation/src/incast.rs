@@ -11,7 +11,7 @@ use bytes::Bytes;
 use futures_util::future::join_all;
 use openlake_drive::{Answer, Chunk, Key, Request, Space, StagePart, Want, WriteId};
 use openlake_io::{PortCounts, Runtime, SimOptions, SimPort, SimWorld};
-use openlake_peer::{Mesh, PortStatus, SharedPort, SlotId, Urgency};
+use openlake_peer::{Mesh, PortStatus, SharedPort, SlotId, Urgency, User};
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::time::Duration;
@@ -176,7 +176,7 @@ impl Clients {
             let (slot, request, grant) = match self.load {
                 Load::Reads => {
                     let slot = self.any_sender();
-                    let grant = mesh.request_grant(slot, Urgency::Read, BLOCK_BYTES as u64);
+                    let grant = mesh.request_grant(User::NODE, slot, Urgency::Read, BLOCK_BYTES as u64);
                     let blocks = Request::Blocks {
                         key: key(),
                         write_id,

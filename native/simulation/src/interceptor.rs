@@ -5,7 +5,7 @@ use futures_util::future::{LocalBoxFuture, ready};
 use openlake_drive::{Answer, Ballot, Request, Route};
 use openlake_io::Runtime;
 use openlake_object::{Slots, TouchedListener};
-use openlake_peer::{CallError, ClusterLayout, Fence, Grant, Mesh, NodeAnswer, NodeRequest, SlotId, Urgency};
+use openlake_peer::{CallError, ClusterLayout, Fence, Grant, Mesh, NodeAnswer, NodeRequest, SlotId, Urgency, User};
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -131,9 +131,9 @@ impl Slots for InterceptedSlots {
             }
         })
     }
-    fn request_grant(&self, slot: SlotId, urgency: Urgency, bytes: u64) -> Option<LocalBoxFuture<'static, Grant>> {
+    fn request_grant(&self, user: User, slot: SlotId, urgency: Urgency, bytes: u64) -> Option<LocalBoxFuture<'static, Grant>> {
         let (delay, runtime) = (self.interceptor.grant_delay.get()?, self.runtime.clone());
-        let grant = self.mesh.request_grant(slot, urgency, bytes)?;
+        let grant = self.mesh.request_grant(user, slot, urgency, bytes)?;
         Some(Box::pin(async move {
             runtime.sleep(delay).await;
             grant.await

@@ -26,8 +26,8 @@ pub(crate) async fn authorize<O: Objects>(state: &ServerState<O>, request: &Requ
     let policies = match &request.address.bucket {
         None => None,
         Some(bucket) => match state.policies.of(&state.objects, bucket).await {
-            Ok((mark, policies)) => {
-                request.note_access(mark);
+            Ok((view, policies)) => {
+                request.note_view(view);
                 policies
             }
             // The operation reports this to an authorized caller, or creates the bucket.

@@ -14,6 +14,7 @@ use crate::body::form_body::FormFile;
 use crate::body::integrity::{Digests, Integrity};
 use crate::body::offload::{Digester, OFFLOAD_FROM_BYTES};
 use crate::errors::code;
+use crate::load::meter::Direction;
 use crate::transport::input::Input;
 use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
@@ -195,6 +196,9 @@ impl<'c> Payload<'c> {
             Coding::Form(file) => file.next(self.input).await?,
         };
         if let Some(piece) = piece {
+            if let Some(pacing) = self.input.meter.note_bytes(Direction::Write, piece.len() as u64) {
+                pacing.await;
+            }
             if self.input.runtime().has_small_requests() {
                 self.hash_in_slices(&piece).await;
             } else {

@@ -130,6 +130,7 @@ pub(crate) static SUB_RESOURCES: &[SubResource] = &[
     named("policyStatus").logged("POLICY_STATUS").bucket("s3:GetBucketPolicyStatus", ""),
     named("publicAccessBlock").logged("PUBLIC_ACCESS_BLOCK").bucket("s3:GetBucketPublicAccessBlock", "s3:PutBucketPublicAccessBlock"),
     named("quota").extension().bucket("s3:GetBucketQuota", "s3:PutBucketQuota"),
+    named("rate-limit").extension().bucket("s3:GetBucketRateLimit", "s3:PutBucketRateLimit"),
     named("remote").extension().logged("REMOTE").bucket("s3:GetBucketRemote", "s3:PutBucketRemote").bucket_delete("s3:DeleteBucketRemote"),
     named("remote-evict").extension().logged("REMOTE_EVICT").bucket_post("s3:EvictBucketRemote"),
     named("remote-flush").extension().logged("REMOTE_FLUSH").bucket_post("s3:FlushBucketRemote"),

@@ -9,10 +9,15 @@ use openlake_io::http_date::http_date;
 use openlake_object::{LifecycleRules, ObjectInfo};
 use std::rc::Rc;
 
-/// The rules of the request's bucket.
+/// The rules of the request's bucket, if it has any and they are available.
 pub(crate) async fn rules_of<O: Objects>(state: &ServerState<O>, request: &Request<'_>) -> Option<Rc<LifecycleRules>> {
     let bucket = request.address.bucket.as_ref()?;
-    state.lifecycle_rules.of(&state.runtime, &state.objects, bucket).await
+    let view = state.objects.bucket(bucket).await.ok()?;
+    if let Some(rules) = state.lifecycle_rules.cached(view) {
+        return rules;
+    }
+    let parse = |text: Option<Rc<str>>| text.map(|text| Rc::new(LifecycleRules::parse(&text)));
+    Box::pin(state.lifecycle_rules.read(&state.runtime, &state.objects, (bucket, view), parse)).await?
 }
 
 /// Adds `x-amz-expiration` if a rule expires the object that the request read or wrote. A noncurrent version has none.

@@ -10,6 +10,7 @@
 //!         x-amz-tagging           the tags of the object, as PutObject has them
 //! ```
 
+use crate::access::admit::{admit_to_bucket, admit_user};
 use crate::access::authorize::authorize;
 use crate::access::identify::{note_use, of_key};
 use crate::access::object::authorized_encryption;
@@ -93,6 +94,7 @@ pub(crate) async fn post_object<O: Objects>(
     Request::of_form(id, &bucket, &key, Fields::default(), signature).note_sender(input, &settings.tables.account);
 
     let in_object = |failure: Failure| in_bucket(failure).with_element("Key", key.clone());
+    admit_user(state, &caller, input).map_err(in_object)?;
     let asked = ControlRequest {
         request_id: id.to_owned(),
         method: "POST".to_owned(),
@@ -104,6 +106,7 @@ pub(crate) async fn post_object<O: Objects>(
         body: Bytes::new(),
         access_key: access_key.clone().unwrap_or_default(),
         principal: caller.principal().to_string(),
+        user: caller.user(),
         session: None,
         terms: None,
     };
@@ -123,6 +126,7 @@ pub(crate) async fn post_object<O: Objects>(
     let upload = Request::of_form(id, &bucket, &key, fields.clone(), signature);
     note_use(state, settings, head, &upload.caller, now_seconds);
     authorize(state, &upload, input.client()).await.map_err(in_object)?;
+    admit_to_bucket(state, &upload, input).await.map_err(in_object)?;
     refuse_object_acl(state, &upload).await.map_err(in_object)?;
     attributes::check(&fields, &settings.tables.header_rules, &[]).map_err(|failure| in_object(failure.in_s3_words()))?;
     let metadata = attributes::read(&fields).map_err(in_object)?;

@@ -2,6 +2,7 @@
 //!
 //! Their signatures cover the hash of the body, which is not in a header, so the body is read first.
 
+use crate::access::admit::note_user;
 use crate::access::authorize::authorize_for_control;
 use crate::access::identify::{identify, note_use};
 use crate::errors::{Failure, code};
@@ -45,6 +46,7 @@ pub(crate) async fn ask_by_query<O: Objects>(
     let now_seconds = state.runtime.wall_ms() / 1000;
     let mut request = Request::authenticate(&head, id, &settings.tables.domains, &settings.keys, signer, now_seconds)?;
     request.note_sender(input, &settings.tables.account);
+    note_user(&request.caller, input);
     note_use(state, settings, &head, &request.caller, now_seconds);
     if !request.caller.is_anonymous() {
         authorize_for_control(state, &request, input.client()).await?;

@@ -1,5 +1,6 @@
 //! Serves static websites. Requests are anonymous and get what the bucket policy allows to everyone. `request/website.rs` selects the page.
 
+use crate::access::admit::admit_to_bucket;
 use crate::access::authorize::authorize;
 use crate::errors::{Failure, code};
 use crate::message::fields::Fields;
@@ -15,7 +16,7 @@ use crate::request::attributes::REDIRECT;
 use crate::request::website::{Redirect, Visit, Website};
 use crate::state::ServerState;
 use crate::state::settings::Settings;
-use crate::transport::stream::Client;
+use crate::transport::input::Input;
 use bytes::Bytes;
 use openlake_object::{Purpose, StoreError};
 
@@ -26,7 +27,7 @@ const SETTING: &str = "website";
 pub(crate) struct Visitor<'v> {
     pub head: &'v Head<'v>,
     pub id: &'v str,
-    pub client: Client,
+    pub input: &'v Input,
     pub bucket: String,
 }
 
@@ -87,16 +88,17 @@ impl Visitor<'_> {
     async fn read<O: Objects>(&self, state: &ServerState<O>, key: &str, fields: Fields<'_>) -> Result<Reply<O::Reader>, Failure> {
         check_key(key.as_bytes())?;
         let request = Request::of_visitor(self.id, self.head.method, &self.bucket, key, fields);
-        authorize(state, &request, self.client)
+        authorize(state, &request, self.input.client())
             .await
             .map_err(|failure| match failure.code {
                 // Do not reveal the bucket's configuration to visitors.
                 code::AccessDenied => Failure::plain(code::AccessDenied),
                 _ => failure,
             })?;
+        admit_to_bucket(state, &request, self.input).await?;
         let reply = match self.head.method {
             "HEAD" => head_object(state, &request, None).await,
-            _ => get_object_by(state, &request, None, (Purpose::Reply, self.client)).await,
+            _ => get_object_by(state, &request, None, (Purpose::Reply, self.input.client())).await,
         };
         let reply = reply.map_err(|failure| match failure.code {
             code::NoSuchKey => failure.with_element("Key", key.to_owned()),
@@ -116,7 +118,7 @@ impl Visitor<'_> {
         let fields = self.unconditional();
         let request = Request::of_visitor(self.id, "HEAD", &self.bucket, key, Fields::new(&fields));
         check_key(key.as_bytes()).is_ok()
-            && authorize(state, &request, self.client).await.is_ok()
+            && authorize(state, &request, self.input.client()).await.is_ok()
             && head_object(state, &request, None).await.is_ok()
     }
 
@@ -173,7 +175,7 @@ pub(crate) fn host<'r>(head: &Head<'r>) -> &'r str {
 fn protocol(visitor: &Visitor<'_>) -> &'static str {
     let forwarded = visitor.head.header("x-forwarded-proto").unwrap_or_default();
     match forwarded.split(',').next() {
-        _ if visitor.client.is_secured => "https",
+        _ if visitor.input.client().is_secured => "https",
         Some(first) if first.trim().eq_ignore_ascii_case("https") => "https",
         _ => "http",
     }

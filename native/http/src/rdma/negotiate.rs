@@ -46,6 +46,8 @@ impl Accepted {
 
 /// Why a transfer is declined that only TLS would allow.
 pub(crate) const NEEDS_TLS: &str = "a policy requires TLS for this request, and RDMA transfers are not encrypted";
+/// Why a transfer under a rate limit is declined.
+pub(crate) const RATE_LIMITED: &str = "the user or the bucket has a limit of bytes per second, and RDMA transfers are not paced";
 /// Why a transfer to another network is declined.
 pub(crate) const OTHER_NETWORK: &str = "the client's RDMA address is not in network.rdma_client_networks";
 
@@ -72,6 +74,9 @@ pub(crate) async fn negotiate<O: Objects>(
         Token::Region(region) => region,
         Token::Foreign(reason) => return Ok(Proposal::Declined(Decline::UnsupportedToken, reason.to_owned())),
     };
+    if request.is_paced.get() {
+        return Ok(Proposal::Declined(Decline::RateLimited, RATE_LIMITED.to_owned()));
+    }
     let regions = state.regions.borrow().clone();
     // A remote client cannot own memory on this host, and must not access that of local processes.
     let is_local = remote.wire == Wire::Shm || remote.host().is_some_and(is_own);

@@ -13,6 +13,7 @@ pub(crate) mod headers;
 mod prepare;
 mod ready;
 
+use crate::access::admit::note_user;
 use crate::access::identify::{identify, note_use};
 use crate::access::refusal::unsigned;
 use crate::errors::Failure;
@@ -93,6 +94,7 @@ pub(crate) async fn serve<O: Objects>(
             // Any bucket may be the target of the transfer.
             input.wants_sender = true;
             request.note_sender(input, &settings.tables.account);
+            note_user(&request.caller, input);
             match step {
                 Step::Ready => {
                     let (kind, outcome) = ready(state, settings, &request, input).await;
@@ -100,7 +102,7 @@ pub(crate) async fn serve<O: Objects>(
                     (kind, outcome)
                 }
                 Step::Cancel => (RequestKind::Control, cancel(state, &request).await),
-                Step::Prepare | Step::Foreign => (RequestKind::Control, prepare(state, settings, &request, input.client()).await),
+                Step::Prepare | Step::Foreign => (RequestKind::Control, prepare(state, settings, &request, input).await),
             }
         }
     };

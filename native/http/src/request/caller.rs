@@ -4,6 +4,7 @@ use crate::auth::keys::Keys;
 use crate::auth::session_token::Session;
 use crate::state::signers::Signing;
 use openlake_policy::Principal;
+use openlake_qos::User;
 use std::rc::Rc;
 
 /// Whose key a request names. Its signature was not checked yet.
@@ -57,6 +58,14 @@ impl Caller {
     }
     pub(crate) fn is_anonymous(&self) -> bool {
         matches!(self, Caller::Anonymous)
+    }
+    /// In whose turn its requests wait.
+    pub(crate) fn user(&self) -> User {
+        match self {
+            Caller::Owner => User::ROOT,
+            Caller::Signer(signer) => signer.who.user,
+            Caller::Anonymous => User::ANONYMOUS,
+        }
     }
     /// The caller as policies name it.
     pub(crate) fn principal(&self) -> Principal<'_> {

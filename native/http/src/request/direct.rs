@@ -17,9 +17,9 @@ impl Request<'_> {
         is_signed.then_some(value)
     }
 
-    /// Whether the client can transfer shards itself.
+    /// Whether the client can transfer shards itself, and may: a grant is too coarse to charge to a limit of bytes.
     pub(crate) fn offers_direct(&self) -> bool {
-        self.signed_header(DIRECT_HEADER) == Some("1")
+        self.signed_header(DIRECT_HEADER) == Some("1") && !self.is_paced.get()
     }
 
     /// The holders that the client has found late. It is only a hint, so a malformed entry is ignored.

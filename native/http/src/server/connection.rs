@@ -1,5 +1,6 @@
 //! One connection: its requests are read and answered one after the other, until it ends or moves to another core.
 
+use crate::load::meter::Meter;
 use crate::objects::Objects;
 use crate::server::exchange::{LINGER_HEAD, Next, refuse_head, serve_request};
 use crate::server::handover::hand_over;
@@ -57,8 +58,9 @@ async fn serve_stream<O: Objects>(
     mut excess: bool,
     mut assignment: Option<Assignment>,
 ) {
-    let mut input = Input::new(state.runtime.clone(), stream.clone(), timer.clone(), held);
-    let output = Output::new(state.runtime.clone(), stream.clone(), timer.clone());
+    let meter = Meter::new(&state.runtime, state.subjects.tally.clone());
+    let mut input = Input::new(state.runtime.clone(), stream.clone(), timer.clone(), held, meter.clone());
+    let output = Output::new(state.runtime.clone(), stream.clone(), timer.clone(), meter);
     let is_waiting = move || ready(stream.is_open()).boxed_local();
     let requester = Requester::new(&state.runtime, state.stalls.borrow().clone(), is_waiting);
     let mut head = Vec::with_capacity(1024);
@@ -101,7 +103,9 @@ async fn serve_stream<O: Objects>(
                 Some((own, None)) => assignment = Some(own),
                 None => {}
             }
-            next = Box::pin(serve_shard(state, (&mut input, &output), &mut head, (&timer, excess))).await;
+            let account = input.account.clone();
+            let shard = Box::pin(serve_shard(state, (&mut input, &output), &mut head, (&timer, excess)));
+            next = account.run(shard).await;
         }
         match next {
             Next::Request => {}

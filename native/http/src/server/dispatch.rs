@@ -1,5 +1,6 @@
 //! Authenticates, routes and authorizes a request, and runs its operation.
 
+use crate::access::admit::{admit_to_bucket, admit_user};
 use crate::access::authorize::{authorize, authorize_for_control, hide_missing_key};
 use crate::access::identify::{identify, note_use};
 use crate::auth::credential::is_query;
@@ -27,6 +28,7 @@ use crate::operations::website::{Visitor, visit};
 use crate::rdma::queue_pairs::{self, Step};
 use crate::rdma::transfer::transfer;
 use crate::request::attributes;
+use crate::request::caller::Caller;
 use crate::request::route::{Operation, route};
 use crate::request::{RDMA_TOKEN, Request};
 use crate::state::ServerState;
@@ -49,8 +51,10 @@ pub(crate) async fn operate<'r, O: Objects>(
     let (kind, outcome) = match settings.website(head) {
         Some(bucket) => {
             input.sender.who = Principal::Anonymous.to_string();
-            let client = input.client();
-            visit(state, settings, &Visitor { head, id, client, bucket }).await
+            match admit_user(state, &Caller::Anonymous, input) {
+                Ok(()) => visit(state, settings, &Visitor { head, id, input, bucket }).await,
+                Err(failure) => (RequestKind::Refused, Err(failure)),
+            }
         }
         None => operate_signed(state, settings, head, id, input, batch).await,
     };
@@ -89,6 +93,9 @@ async fn operate_signed<'r, O: Objects>(
     };
     note_use(state, settings, head, &request.caller, now_seconds);
     request.note_sender(input, &settings.tables.account);
+    if let Err(failure) = admit_user(state, &request.caller, input) {
+        return (RequestKind::Refused, Err(request.describe(failure)));
+    }
     let operation = match route(request.method, &request.address, &request.query, &request.fields) {
         Ok(operation) => operation,
         Err(failure) => return (RequestKind::Refused, Err(failure)),
@@ -99,6 +106,9 @@ async fn operate_signed<'r, O: Objects>(
         _ => authorize(state, &request, input.client()).await,
     };
     if let Err(failure) = allowed {
+        return (RequestKind::Refused, Err(request.describe(failure)));
+    }
+    if let Err(failure) = admit_to_bucket(state, &request, input).await {
         return (RequestKind::Refused, Err(request.describe(failure)));
     }
     if let Err(failure) = refuse_object_acl(state, &request).await {

@@ -4,6 +4,7 @@ use crate::access::identify::claimed_signer_hash;
 use crate::auth::credential::is_query;
 use crate::direct::request::is_for_shard;
 use crate::errors::{Failure, code, no_effect};
+use crate::load::subject::{RATE_LIMIT_HEADER, is_rate_limited};
 use crate::message::data_path::DataPath;
 use crate::message::head::{Head, decode_latin1};
 use crate::message::reply::Reply;
@@ -98,16 +99,22 @@ pub(super) async fn serve_request<O: Objects>(
     requester.began.set(started);
     let writer = (!matches!(head.method, "GET" | "HEAD")).then(|| requester.clone());
     let mut batch = None;
-    let memory_waits = input.memory_waits.clone();
-    let (kind, outcome) = {
+    let account = input.account.clone();
+    let (mut kind, outcome) = {
         let answer = pin!(answer(state, &settings, &head, id, input, excess, &mut batch));
-        memory_waits.measure(on_behalf_of(writer, answer)).await
+        account.run(on_behalf_of(writer, answer)).await
     };
     // A transfer over queue pairs is counted where it ends.
     if head.header(RDMA_TOKEN).is_some() && Step::of(&settings, &head) != Some(Step::Ready) {
         state.counters.rdma.count(&outcome);
     }
     let mut close = excess || !head.keep_alive || state.drain.leaving.get();
+    let is_refusal = outcome.as_ref().is_err_and(|failure| failure.code == code::SlowDown);
+    // A rate limit that works is no error of an operation.
+    if outcome.as_ref().is_err_and(is_rate_limited) {
+        kind = RequestKind::Refused;
+    }
+    let pacing_limit = input.meter.pacing_limit(batch.is_some()).filter(|_| outcome.is_ok());
     let mut reply = outcome.unwrap_or_else(|failure| {
         // Some RDMA clients declare the region's size as Content-Length, and send no body.
         close |= failure.close || head.header(RDMA_TOKEN).is_some() && !input.is_done();
@@ -122,6 +129,9 @@ pub(super) async fn serve_request<O: Objects>(
         let path = head.target.split('?').next().unwrap_or_default();
         failure_reply(&settings, &failure, path, id, to_head)
     });
+    if let Some(limit) = pacing_limit {
+        reply.header(RATE_LIMIT_HEADER, limit);
+    }
     if let Some(origin) = console_origin(&settings, &head) {
         expose_to_console(&mut reply, origin);
     }
@@ -133,14 +143,16 @@ pub(super) async fn serve_request<O: Objects>(
     let (status, mut response_bytes, operation) = (reply.status, reply.body_bytes(), std::mem::take(&mut reply.operation));
     let reply_path = reply.path;
     output.sending.set(Duration::ZERO);
+    // The wait for a rate limit counts as the client's time, so that it makes no request look slow.
+    let paced_receiving = input.meter.paced();
     let common = common_lines(state, id, close);
     // After a small reply, one system call can send it and wait for the next request.
     output.set_write_behind(!close && input.is_done() && batch.is_none() && response_bytes <= WRITE_BEHIND_BYTES as u64);
     let sent = match batch {
-        None => memory_waits.measure(pin!(output.send(reply, &common))).await,
+        None => account.run(pin!(output.send(reply, &common))).await,
         Some(batch) => {
             let send = Box::pin(batch.send(state, &settings, output, reply.head(&common)));
-            let (sent, report) = memory_waits.measure(send).await;
+            let (sent, report) = account.run(send).await;
             response_bytes = report.body_bytes;
             log.entries = report.entries;
             sent
@@ -165,9 +177,9 @@ pub(super) async fn serve_request<O: Objects>(
     }
     let times = Times {
         total: ended.since(started),
-        receiving: input.pace.waited,
-        memory: memory_waits.take(),
-        sending: output.sending.get(),
+        receiving: input.pace.waited + paced_receiving,
+        memory: account.take_memory_wait(),
+        sending: output.sending.get() + input.meter.paced() - paced_receiving,
     };
     let limit = Duration::from_millis(settings.tables.limits.slow_request_ms.into());
     // The steps of an operation on a linked bucket work for seconds on purpose.
@@ -183,11 +195,16 @@ pub(super) async fn serve_request<O: Objects>(
         is_slow,
     };
     state.counters.count(&sample);
-    if status < 300
-        && let Some((path, bytes)) = object_bytes(&sample, &head, (input.path, reply_path))
-    {
+    let transferred = object_bytes(&sample, &head, (input.path, reply_path)).filter(|_| status < 300);
+    if let Some((path, bytes)) = transferred {
         state.counters.paths.borrow_mut().add(path, bytes);
     }
+    let batch_bytes = if kind == RequestKind::GetObjects && status < 300 {
+        response_bytes
+    } else {
+        0
+    };
+    input.meter.end(transferred.map_or(batch_bytes, |(_, bytes)| bytes), is_refusal);
     log.end(state, &settings, &sample, input);
     if sent.is_err() {
         return Next::Close;

@@ -14,6 +14,7 @@ use crate::transport::input::Input;
 use crate::transport::output::Output;
 use crate::transport::timer::Timer;
 use bytes::Bytes;
+use openlake_qos::User;
 
 /// Answers the request whose head is `bytes`.
 pub(super) async fn serve_shard<O: Objects>(
@@ -33,6 +34,13 @@ pub(super) async fn serve_shard<O: Objects>(
         Some(refusal) => Err(refusal.err().unwrap_or_else(|| Failure::plain(code::AccessDenied))),
     };
     input.begin_body(head.framing, head.expects_continue);
+    if granted.is_ok() {
+        let user = match signer {
+            Some(record) => state.signers.user_of_record(&state.objects, record).await,
+            None => Some(User::ROOT),
+        };
+        input.account.user.set(user.unwrap_or_default());
+    }
     let id = state.new_request_id();
     let mut close = excess || !head.keep_alive || state.drain.leaving.get();
     let outcome = match granted {

@@ -23,17 +23,17 @@ pub(crate) struct BucketPolicies {
 pub(crate) struct KnownPolicies(RefCell<HashMap<String, (BucketView, Rc<BucketPolicies>)>>);
 
 impl KnownPolicies {
-    /// The policies of a bucket, and the mark under which they were read. `None`: it never had any.
-    pub(crate) async fn of<O: Objects>(&self, objects: &O, bucket: &str) -> Result<(Access, Option<Rc<BucketPolicies>>), StoreError> {
+    /// The policies of a bucket, and the view under which they were read. `None`: it never had any.
+    pub(crate) async fn of<O: Objects>(&self, objects: &O, bucket: &str) -> Result<(BucketView, Option<Rc<BucketPolicies>>), StoreError> {
         // Found before the settings are read: what is written meanwhile comes with a later revision.
         let view = objects.bucket(bucket).await?;
         if matches!(view.access, Access::Owner | Access::Marked(0)) {
-            return Ok((view.access, None));
+            return Ok((view, None));
         }
         if let Some((known, policies)) = self.0.borrow().get(bucket)
             && *known == view
         {
-            return Ok((view.access, Some(policies.clone())));
+            return Ok((view, Some(policies.clone())));
         }
         let [policy, acl, block] = ACCESS_SETTINGS.map(|name| objects.bucket_setting(bucket, name, false));
         let (policy, acl, block) = futures_util::join!(policy, acl, block);
@@ -45,9 +45,9 @@ impl KnownPolicies {
             known.clear();
         }
         known.insert(bucket.to_owned(), (view, policies.clone()));
-        Ok((view.access, Some(policies)))
+        Ok((view, Some(policies)))
     }
-    /// The same without the mark. A missing bucket has none; the operation reports that it is missing.
+    /// The same without the view. A missing bucket has none; the operation reports that it is missing.
     pub(crate) async fn if_any<O: Objects>(&self, objects: &O, bucket: &str) -> Result<Option<Rc<BucketPolicies>>, StoreError> {
         match self.of(objects, bucket).await {
             Ok((_, policies)) => Ok(policies),

@@ -10,6 +10,7 @@
 //! is vision
 //! secret wJalrXUtn    the secret key; a role has none
 //! until 1798027200    when the key expires, in seconds since 1970
+//! requests-per-second 100     its rate limit; also `bytes-per-second`
 //! allow               the statements of all its policies
 //! action s3:*
 //! resource *
@@ -18,12 +19,14 @@
 use crate::Identity;
 use crate::auth::keys::Keys;
 use crate::auth::session_token::Session;
+use crate::load::subject::Subject;
 use crate::message::short_text::ShortText;
 use crate::objects::Objects;
 use foldhash::HashMap;
 use openlake_object::{BucketView, Signer, StoreError};
 use openlake_policy::{Policy, Principal, Record};
-use std::cell::{Cell, RefCell};
+use openlake_qos::{RateLimit, User};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::rc::Rc;
 
 /// The name prefix of a record's hidden bucket. `key.` and an access key follow, or `role.` and a role name.
@@ -56,6 +59,11 @@ pub(crate) struct KnownSigner {
     reported_hour: Cell<u64>,
     /// Sent with each request to a drive, so that none is served after the record has changed.
     pub record: Signer,
+    /// The same for all keys and sessions of a user or a role.
+    pub user: User,
+    pub rate_limit: RateLimit,
+    /// Made when a request with a valid signature first needs it.
+    pub subject: OnceCell<Rc<Subject>>,
 }
 
 impl KnownSigner {
@@ -67,10 +75,14 @@ impl KnownSigner {
             _ => None,
         });
         let pair = decoded.get("secret").zip(key.strip_prefix("key."));
+        let name = decoded.get("user").or(decoded.get("role"))?;
         Some(KnownSigner {
             key: key.to_owned(),
             is_role: decoded.get("user").is_none(),
-            name: decoded.get("user").or(decoded.get("role"))?.to_owned(),
+            name: name.to_owned(),
+            user: User::named(decoded.get("id").unwrap_or(name)),
+            rate_limit: RateLimit::read(|keyword| decoded.get(keyword)),
+            subject: OnceCell::new(),
             id: decoded.get("id").map(str::to_owned),
             until_seconds: decoded.get("until").map(|seconds| seconds.parse().unwrap_or(0)),
             path: decoded.get("path").map(str::to_owned),
@@ -151,6 +163,11 @@ impl KnownSigners {
         }
         // Boxed, as it is large and rare, and every request would carry it.
         Box::pin(self.read(objects, &key.concat(), false)).await.or_else(unknown_if_gone)
+    }
+    /// The user whose record has this id, as a grant names it.
+    pub(crate) async fn user_of_record<O: Objects>(&self, objects: &O, id: u64) -> Option<User> {
+        let bucket = objects.holder()?.signer_record_name(id)?;
+        Some(self.of(objects, [bucket.strip_prefix(PREFIX)?, ""]).await.ok()??.user)
     }
     fn cached(&self, key: [&str; 2]) -> Option<Rc<Known>> {
         self.0.borrow().get(ShortText::joined(&key).as_str()).cloned()

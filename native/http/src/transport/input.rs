@@ -7,6 +7,7 @@
 mod closing;
 mod pieces;
 
+use crate::load::meter::Meter;
 use crate::message::data_path::DataPath;
 use crate::message::head::{Framing, HEAD_BYTES, HeadError, Scan};
 use crate::transport::pace::Pace;
@@ -17,7 +18,8 @@ use crate::transport::timer::Timer;
 use bytes::Bytes;
 use openlake_io::chunked::{ChunkDecoder, Event, Malformed};
 use openlake_io::{AlignedBuffer, Elapsed, Instant, Runtime};
-use openlake_object::{MemoryLease, MemoryWaits};
+use openlake_object::{MemoryLease, RequestAccount};
+use openlake_qos::User;
 use std::cell::Cell;
 use std::io;
 use std::pin::pin;
@@ -90,7 +92,8 @@ pub(crate) struct Input {
     /// On which terms the current body has its memory.
     lease: Weak<MemoryLease>,
     /// Of the current request.
-    pub memory_waits: Rc<MemoryWaits>,
+    pub account: Rc<RequestAccount>,
+    pub meter: Rc<Meter>,
     /// The caller of the current request.
     pub sender: Sender,
     /// Whether a log needs `sender`.
@@ -99,7 +102,8 @@ pub(crate) struct Input {
 
 impl Input {
     /// `buffer`: what was received already.
-    pub(crate) fn new(runtime: Runtime, stream: Stream, timer: Rc<Timer>, buffer: ReadBuffer) -> Input {
+    pub(crate) fn new(runtime: Runtime, stream: Stream, timer: Rc<Timer>, buffer: ReadBuffer, meter: Rc<Meter>) -> Input {
+        let watched = stream.clone();
         Input {
             runtime,
             stream,
@@ -115,7 +119,8 @@ impl Input {
             path: DataPath::Http,
             pace: Pace::default(),
             lease: Weak::new(),
-            memory_waits: Rc::default(),
+            account: RequestAccount::new(move || watched.is_open()),
+            meter,
             sender: Sender::default(),
             wants_sender: false,
         }
@@ -181,6 +186,7 @@ impl Input {
     pub(crate) fn begin_body(&mut self, framing: Framing, expects_continue: bool) {
         (self.body_bytes, self.path) = (0, DataPath::Http);
         self.sender = Sender::default();
+        self.account.user.set(User::NODE);
         self.pace = Pace::new(self.timer.body_timeout.get());
         self.lease = Weak::new();
         self.undecoded = Bytes::new();

@@ -1,6 +1,7 @@
 //! Sends replies in as few system calls as possible, and reads the next bytes of a body while it sends. If a client pauses a download, only
 //! its position is kept in memory.
 
+use crate::load::meter::{Direction, Meter};
 use crate::message::reply::{Content, Reply};
 use crate::objects::ObjectReader;
 use crate::transport::stream::Stream;
@@ -60,6 +61,7 @@ pub(crate) struct Output {
     runtime: Runtime,
     stream: Stream,
     timer: Rc<Timer>,
+    pub meter: Rc<Meter>,
     /// How long the client took to read what was sent.
     pub sending: Cell<Duration>,
     /// The bytes of the last streamed body that were not sent, because it broke off.
@@ -67,11 +69,12 @@ pub(crate) struct Output {
 }
 
 impl Output {
-    pub(crate) fn new(runtime: Runtime, stream: Stream, timer: Rc<Timer>) -> Output {
+    pub(crate) fn new(runtime: Runtime, stream: Stream, timer: Rc<Timer>, meter: Rc<Meter>) -> Output {
         Output {
             runtime,
             stream,
             timer,
+            meter,
             sending: Cell::default(),
             unsent_bytes: Cell::default(),
         }
@@ -83,7 +86,12 @@ impl Output {
         match reply.content {
             Content::None | Content::HeadOnly(_) => self.send_bytes(vec![head]).await,
             Content::Bytes(bytes) if bytes.is_empty() => self.send_bytes(vec![head]).await,
-            Content::Bytes(bytes) => self.send_paced(Some(head), vec![bytes]).await,
+            Content::Bytes(bytes) => {
+                if reply.status < 300 {
+                    self.pace(bytes.len() as u64).await;
+                }
+                self.send_in_pieces(Some(head), vec![bytes]).await
+            }
             Content::Stream { first, reader, length } => self.send_stream(head, first, reader, length).await,
         }
     }
@@ -113,6 +121,7 @@ impl Output {
         parts: Vec<Bytes>,
         on_pause: impl FnOnce() -> Weak<MemoryLease>,
     ) -> Result<(), SendError> {
+        self.pace(parts.iter().map(|part| part.len() as u64).sum()).await;
         let mut unsent = Unsent::new(head);
         parts.into_iter().for_each(|part| unsent.push(part));
         if self.send_until_stall(&mut unsent).await? {
@@ -141,6 +150,8 @@ impl Output {
             Ok(())
         };
         let note_unsent = |unsent: &Unsent, left: u64| self.unsent_bytes.set(length.min(left + unsent.length() as u64));
+        // Bytes that are read again after a pause are not charged again.
+        let mut uncharged = length;
         add(&mut unsent, &mut left, first)?;
         loop {
             note_unsent(&unsent, left);
@@ -152,6 +163,8 @@ impl Output {
             {
                 add(&mut unsent, &mut left, piece)?;
             }
+            self.pace(uncharged.saturating_sub(left)).await;
+            uncharged = uncharged.min(left);
             let is_sent = if left == 0 {
                 self.send_until_stall(&mut unsent).await?
             } else {
@@ -167,6 +180,13 @@ impl Output {
                 self.unsent_bytes.set(0);
                 return Ok(());
             }
+        }
+    }
+
+    /// Counts bytes that are about to be sent, and waits until the request's rate limits allow them.
+    async fn pace(&self, bytes: u64) {
+        if let Some(pacing) = self.meter.note_bytes(Direction::Read, bytes) {
+            pacing.await;
         }
     }
 
@@ -226,7 +246,7 @@ impl Output {
         outcome_of(sent.map_err(|_| SendError::GaveWay)?)
     }
 
-    async fn send_paced(&self, mut head: Option<Bytes>, pieces: Vec<Bytes>) -> Result<(), SendError> {
+    async fn send_in_pieces(&self, mut head: Option<Bytes>, pieces: Vec<Bytes>) -> Result<(), SendError> {
         let mut pieces = VecDeque::from(pieces);
         while head.is_some() || !pieces.is_empty() {
             let (mut buffers, mut room) = (Vec::from_iter(head.take()), SEND_BYTES);

@@ -64,6 +64,7 @@ fn nothing_is_served_before_open() {
             listen: ([127, 0, 0, 1], 0).into(),
             tables: tables(Limits::default()),
             logs: std::sync::Arc::default(),
+            load: std::sync::Arc::default(),
         };
         let closed = openlake_http::Server::start_over(&world.runtime, world.memory.clone(), world.control.clone(), options).unwrap();
         let mut client = Client::connect(&world.runtime, closed.local_address()).await;

@@ -32,6 +32,7 @@ mod pair_network;
 mod pair_node;
 mod probes;
 mod queue_pairs;
+mod rate_limits;
 mod rdma;
 mod rdma_declines;
 mod rdma_leases;

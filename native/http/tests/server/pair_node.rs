@@ -25,6 +25,7 @@ impl Node {
             listen: ([127, 0, 0, 1], 0).into(),
             tables: tables(limits),
             logs: Arc::default(),
+            load: Arc::default(),
         };
         let other = Server::start_over(&world.runtime, world.memory.clone(), world.control.clone(), options).expect("binds");
         other.open();

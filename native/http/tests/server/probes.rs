@@ -32,6 +32,7 @@ fn readiness_is_the_last_reported_state() {
             listen: ([127, 0, 0, 1], 0).into(),
             tables: tables(Limits::default()),
             logs: Arc::default(),
+            load: Arc::default(),
         };
         let server = Server::start_over(&world.runtime, world.memory.clone(), world.control.clone(), options).unwrap();
         for (status, text) in [(503, "starting\n"), (200, "ready\n"), (503, "draining\n")] {

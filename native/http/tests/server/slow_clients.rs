@@ -127,6 +127,7 @@ pub fn with_node(connections: u32, body_bytes: usize, test: impl AsyncFnOnce(Nod
             listen: ([127, 0, 0, 1], 0).into(),
             tables: tables(limits),
             logs: std::sync::Arc::default(),
+            load: std::sync::Arc::default(),
         };
         let control = Rc::new(Recorder::default());
         let server = Server::start(&runtime, &LinkedStore::without_links(store.clone()), control.clone(), options).expect("binds");

@@ -22,6 +22,7 @@ fn start(world: &World, tls: Option<ClientTls>) -> Server {
         listen: ([127, 0, 0, 1], 0).into(),
         tables: tables_with(Limits::default(), tls),
         logs: std::sync::Arc::default(),
+        load: Arc::default(),
     };
     let server = Server::start_over(&world.runtime, world.memory.clone(), world.control.clone(), options).expect("binds");
     server.open();

@@ -7,8 +7,8 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
 use openlake_http::{
-    AbortedResponse, ClientTls, Control, ControlReply, ControlRequest, ErrorText, HeaderRule, Identity, KeyUse, Limits, NoReply, Server,
-    ServerOptions, SlowRequest, Tables,
+    AbortedResponse, ClientTls, Control, ControlReply, ControlRequest, ErrorText, HeaderRule, Identity, KeyUse, Limits, LoadLedger,
+    NoReply, Server, ServerOptions, SlowRequest, Tables,
 };
 use openlake_io::{EngineKind, Runtime};
 use rustls::version::TLS13;
@@ -91,6 +91,7 @@ pub struct World {
     pub server: Server,
     pub memory: Memory,
     pub control: Rc<Recorder>,
+    pub load: Arc<LoadLedger>,
 }
 
 impl World {
@@ -187,10 +188,12 @@ fn under_each_engine(limits: &Limits, test: &impl AsyncFn(World)) {
         let memory = Memory::default();
         memory.0.borrow_mut().buckets.insert("bucket".to_owned(), 7);
         let control = Rc::new(Recorder::default());
+        let load = Arc::<LoadLedger>::default();
         let options = ServerOptions {
             listen: ([127, 0, 0, 1], 0).into(),
             tables: tables(limits.clone()),
             logs: Arc::default(),
+            load: load.clone(),
         };
         let server = Server::start_over(&runtime, memory.clone(), control.clone(), options).expect("binds");
         server.open();
@@ -199,6 +202,7 @@ fn under_each_engine(limits: &Limits, test: &impl AsyncFn(World)) {
             server,
             memory,
             control,
+            load,
         };
         let outcome = runtime.run(runtime.timeout(Duration::from_secs(60), test(world)));
         assert!(outcome.is_ok(), "the test hangs under {kind:?}");

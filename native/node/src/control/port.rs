@@ -1,40 +1,41 @@
 //! One core's channel to the control plane, with backpressure and timeouts.
 //!
-//! 256 requests per core and 1,024 per node may await a reply. Up to 3,840 more per core queue in FIFO order while replies keep coming.
-//! They get 503 SlowDown after 3 s without any reply, or after 30 s. Further requests are rejected immediately.
+//! 256 requests for each core, and at most 1,024, may await a reply, but only a few large listings. Up to 3,840 more per core queue by user
+//! while replies keep coming. They get 503 SlowDown after 3 s without any reply, or after 30 s. Further requests are rejected immediately.
 //!
 //! The control plane sends four heartbeats a second. Under load its timer is delayed, so replies count as heartbeats too. After 2 s without
 //! either, new requests are rejected immediately and waiting ones at their deadline, so that clients move to another node. Data plane
 //! operations are not affected.
 
 use crate::control::ControlPlane;
-use crate::control::line::Line;
+use crate::control::listings::{PageSizes, listing_capacity};
 use crate::control::log_limit::LogLimit;
 use crate::control::message::ControlMessage;
 use futures_channel::oneshot;
 use futures_util::future::LocalBoxFuture;
 use openlake_http::{AbortedResponse, Control, ControlReply, ControlRequest, KeyUse, NoReply, SlowRequest};
 use openlake_io::{Instant, LineOutput, Runtime};
-use openlake_object::{Requester, Stalls};
+use openlake_object::{Requester, Stalls, current_user, has_client_gone};
+use openlake_qos::{FairSemaphore, Permit};
 use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
+use std::pin::pin;
 use std::rc::Rc;
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-/// Requests that wait for a reply, of one core and of the node. The control plane answers that many in well under a second.
+/// Requests that wait for a reply, for each core and in all. The control plane answers that many in well under a second.
 const WAITING_PER_CORE: usize = 256;
-const WAITING_PER_NODE: u32 = 1024;
+const WAITING_PER_NODE: usize = 1024;
 /// Requests of a core that queue beyond that. Together, one for each connection that a node accepts by default: the pods of a large job
 /// all assume their role at once.
 const QUEUED_PER_CORE: usize = 3840;
-/// Queue timeouts without any reply and with replies, and the polling interval at the head of the queue.
+/// Queue timeouts without any reply and with replies.
 const QUEUED_WITHOUT_REPLY: Duration = Duration::from_secs(3);
 const QUEUED: Duration = Duration::from_secs(30);
-const LOOK_EVERY: Duration = Duration::from_millis(5);
-/// For each group of this many in front, a request polls less often.
-const LOOKING_CLOSELY: usize = 32;
+/// A listing that takes longer waits for a slow drive or a remote, and must not keep others from running.
+const LISTING_COUNTED_FOR: Duration = Duration::from_millis(500);
 /// A long garbage collection takes less.
 const SILENCE: Duration = Duration::from_secs(2);
 /// How long a request waits for a control plane that hangs.
@@ -45,7 +46,6 @@ const DEADLINES: u32 = 120;
 const CHECK_EVERY: Duration = Duration::from_millis(250);
 
 /// What the ports of all cores share.
-#[derive(Default)]
 pub(crate) struct ControlShared {
     /// Heartbeats and other signs of life so far.
     pub heartbeat: AtomicU64,
@@ -57,6 +57,8 @@ pub(crate) struct ControlShared {
     pub refused: AtomicU64,
     /// Its threads are the cores, and then the control plane.
     pub stalls: Arc<Stalls>,
+    places: Arc<FairSemaphore>,
+    listings: Arc<FairSemaphore>,
     slow_requests: LogLimit,
     /// Separate, so that clients that hang up cannot hide a failure of the node.
     aborted_by_clients: LogLimit,
@@ -68,8 +70,17 @@ pub(crate) struct ControlShared {
 impl ControlShared {
     pub(crate) fn new(cores: usize) -> ControlShared {
         ControlShared {
+            heartbeat: AtomicU64::new(0),
+            waiting: AtomicU32::new(0),
+            answered: AtomicU64::new(0),
+            refused: AtomicU64::new(0),
             stalls: Arc::new(Stalls::new(cores + 1)),
-            ..ControlShared::default()
+            places: FairSemaphore::new(WAITING_PER_NODE.min(cores * WAITING_PER_CORE) as u64),
+            listings: FairSemaphore::new(listing_capacity(cores)),
+            slow_requests: LogLimit::default(),
+            aborted_by_clients: LogLimit::default(),
+            aborted_by_node: LogLimit::default(),
+            access_log: OnceLock::new(),
         }
     }
 }
@@ -87,7 +98,8 @@ pub(crate) struct ControlPort {
     control_plane: Arc<dyn ControlPlane>,
     pub(super) shared: Arc<ControlShared>,
     pub(super) waiting: RefCell<HashMap<u64, Waiting>>,
-    line: Line,
+    queued: Cell<usize>,
+    page_sizes: PageSizes,
     next: Cell<u64>,
     /// The last heartbeat that was seen, and when.
     seen: Cell<(u64, Instant)>,
@@ -107,7 +119,8 @@ impl ControlPort {
             runtime: runtime.clone(),
             control_plane,
             waiting: RefCell::default(),
-            line: Line::default(),
+            queued: Cell::new(0),
+            page_sizes: PageSizes::default(),
             next: Cell::new(0),
             seen: Cell::new((shared.heartbeat.load(Ordering::Relaxed), runtime.now())),
             checked: Cell::new(runtime.now()),
@@ -146,31 +159,33 @@ impl ControlPort {
         self.check_heartbeat();
         self.runtime.now().since(self.seen.get().1) < SILENCE
     }
-    /// How many more requests may wait.
-    fn free_places(&self) -> usize {
-        let node = WAITING_PER_NODE.saturating_sub(self.shared.waiting.load(Ordering::Relaxed));
-        WAITING_PER_CORE.saturating_sub(self.waiting.borrow().len()).min(node as usize)
-    }
-    /// Queues until a request may be asked; false if it must be refused.
-    async fn queue(&self) -> bool {
-        let ticket = self.line.join();
-        let (mut queued, mut without_reply) = (Duration::ZERO, Duration::ZERO);
-        let mut answered = self.shared.answered.load(Ordering::Relaxed);
-        if ticket.ahead() >= self.free_places() + QUEUED_PER_CORE {
-            return false;
+    /// Queues until the calling task's user gets a permit. `began`: when the request first queued.
+    async fn acquire(&self, semaphore: &Arc<FairSemaphore>, weight: u64, began: Instant) -> Result<Permit, NoReply> {
+        if !self.is_alive() {
+            return Err(NoReply::Busy);
         }
+        let mut waiter = match semaphore.acquire(current_user(), weight) {
+            Ok(permit) => return Ok(permit),
+            Err(_) if self.queued.get() >= QUEUED_PER_CORE => return Err(NoReply::Busy),
+            Err(waiter) => waiter,
+        };
+        let _queued = Queued::count(&self.queued);
+        let mut last_reply = (self.shared.answered.load(Ordering::Relaxed), self.runtime.now());
         loop {
-            let (ahead, free) = (ticket.ahead(), self.free_places());
-            if ahead < free || !self.is_alive() || queued >= QUEUED || without_reply >= QUEUED_WITHOUT_REPLY {
-                return ahead < free && self.is_alive();
+            let permit = self.runtime.timeout(QUEUED_WITHOUT_REPLY / 3, &mut waiter).await;
+            let (answered, now) = (self.shared.answered.load(Ordering::Relaxed), self.runtime.now());
+            if !self.is_alive() || has_client_gone(now.since(began)) {
+                return Err(NoReply::Busy);
             }
-            let pause = LOOK_EVERY * (1 + ahead / LOOKING_CLOSELY) as u32;
-            let pause = pause.min(QUEUED_WITHOUT_REPLY / 2);
-            self.runtime.sleep(pause).await;
-            queued += pause;
-            let now = self.shared.answered.load(Ordering::Relaxed);
-            without_reply = if now == answered { without_reply + pause } else { Duration::ZERO };
-            answered = now;
+            if let Ok(permit) = permit {
+                return permit.map_err(|_| NoReply::Busy);
+            }
+            if answered != last_reply.0 {
+                last_reply = (answered, now);
+            }
+            if now.since(began) >= QUEUED || now.since(last_reply.1) >= QUEUED_WITHOUT_REPLY {
+                return Err(NoReply::Busy);
+            }
         }
     }
     /// The upper half names the core that waits for the reply. An id may return after 2^32 requests.
@@ -180,9 +195,32 @@ impl ControlPort {
         (self.core << 32) | sequence
     }
     async fn ask_within_limits(&self, message: ControlMessage) -> Result<ControlReply, NoReply> {
-        if !self.queue().await {
-            return Err(NoReply::Busy);
+        let began = self.runtime.now();
+        let max_keys = match &message {
+            ControlMessage::Request(request, _) => request.max_listed_keys(),
+            _ => None,
+        };
+        match max_keys {
+            Some(max_keys) => self.ask_listing(message, max_keys, began).await,
+            None => self.ask_in_turn(message, began).await,
         }
+    }
+    async fn ask_listing(&self, message: ControlMessage, max_keys: u64, began: Instant) -> Result<ControlReply, NoReply> {
+        let user = current_user();
+        let permit = self.acquire(&self.shared.listings, self.page_sizes.weight(user, max_keys), began);
+        let permit = permit.await?;
+        let mut asked = pin!(self.ask_in_turn(message, began));
+        let early = self.runtime.timeout(LISTING_COUNTED_FOR, &mut asked).await;
+        drop(permit);
+        let reply = match early {
+            Ok(reply) => reply?,
+            Err(_) => asked.await?,
+        };
+        self.page_sizes.note_reply(user, reply.body.len());
+        Ok(reply)
+    }
+    async fn ask_in_turn(&self, message: ControlMessage, began: Instant) -> Result<ControlReply, NoReply> {
+        let _permit = self.acquire(&self.shared.places, 1, began).await?;
         self.ask_now(message).await
     }
     pub(super) async fn ask_now(&self, message: ControlMessage) -> Result<ControlReply, NoReply> {
@@ -284,111 +322,21 @@ impl Drop for Place<'_> {
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use futures_util::FutureExt;
-    use futures_util::future::join_all;
-    use openlake_io::{SimOptions, SimWorld};
-    use std::sync::Mutex;
+/// Counts a request in the queue, until it is dropped.
+struct Queued<'port>(&'port Cell<usize>);
 
-    /// A control plane that replies only when the test does.
-    #[derive(Default)]
-    struct Asked(Mutex<Vec<u64>>);
-
-    impl ControlPlane for Asked {
-        fn ask(&self, id: u64, _message: ControlMessage) {
-            self.0.lock().expect("no test panics with it").push(id);
-        }
-        fn notice(&self, _kind: crate::NoticeKind, _message: String) {}
-    }
-
-    fn request() -> ControlRequest {
-        ControlRequest {
-            request_id: String::new(),
-            method: "GET".to_owned(),
-            is_form: false,
-            bucket: None,
-            key: None,
-            query: Vec::new(),
-            headers: Vec::new(),
-            body: Default::default(),
-            access_key: String::new(),
-            principal: String::new(),
-            session: None,
-            terms: None,
-        }
-    }
-
-    fn reply() -> ControlReply {
-        ControlReply {
-            status: 200,
-            headers: Vec::new(),
-            body: Default::default(),
-            operation: String::new(),
-        }
-    }
-
-    /// Runs a test with the port of a core in simulated time.
-    fn with_port<Test: Future<Output = ()>>(test: impl FnOnce(Runtime, Rc<ControlPort>, Arc<Asked>) -> Test + 'static) {
-        let world = SimWorld::new(1, SimOptions::default());
-        let runtime = world.start_node(0, [127, 0, 0, 1].into());
-        let (own, asked) = (runtime.clone(), Arc::new(Asked::default()));
-        let test = async move {
-            let port = ControlPort::start(&own, 0, asked.clone(), Arc::default());
-            test(own, port, asked).await;
-        };
-        world.run(&runtime, test, Duration::from_secs(600));
-    }
-
-    /// Answers one request after another, each after `pause`, and sends no heartbeat.
-    async fn answer_all(runtime: &Runtime, port: &ControlPort, asked: &Asked, pause: Duration, count: usize) {
-        for _ in 0..count {
-            runtime.sleep(pause).await;
-            let next = asked.0.lock().expect("no test panics with it").remove(0);
-            port.reply(next, reply());
-        }
-    }
-
-    #[test]
-    fn a_control_plane_that_is_too_busy_for_its_heartbeat_is_not_taken_for_a_hung_one() {
-        with_port(async |runtime, port, asked| {
-            // More than may be asked at once, and 16 seconds of work.
-            let requests = join_all((0..400).map(|_| port.ask(request())));
-            let work = answer_all(&runtime, &port, &asked, Duration::from_millis(40), 400);
-            let (replies, ()) = futures_util::join!(requests, work);
-            assert!(replies.iter().all(Result::is_ok));
-        });
-    }
-
-    #[test]
-    fn a_hung_control_plane_is_noticed_after_two_seconds() {
-        with_port(async |runtime, port, _asked| {
-            let first = port.ask(request());
-            let late = async {
-                runtime.sleep(Duration::from_secs(3)).await;
-                port.ask(request()).now_or_never()
-            };
-            let (first, late) = futures_util::join!(first, late);
-            assert!(matches!(first, Err(NoReply::Silent)), "it was asked");
-            assert!(matches!(late, Some(Err(NoReply::Busy))), "it is refused at once");
-        });
-    }
-
-    #[test]
-    fn what_does_not_fit_into_the_queue_is_refused_at_once() {
-        with_port(async |runtime, port, asked| {
-            let fitting = WAITING_PER_CORE + QUEUED_PER_CORE;
-            let requests = join_all((0..fitting).map(|_| port.ask(request())));
-            let others = async {
-                // The ones above come first.
-                runtime.sleep(Duration::from_millis(1)).await;
-                let refused = port.ask(request()).now_or_never();
-                assert!(matches!(refused, Some(Err(NoReply::Busy))));
-                answer_all(&runtime, &port, &asked, Duration::from_millis(2), fitting).await;
-            };
-            let (replies, ()) = futures_util::join!(requests, others);
-            assert!(replies.iter().all(Result::is_ok));
-        });
+impl Queued<'_> {
+    fn count(queued: &Cell<usize>) -> Queued<'_> {
+        queued.update(|count| count + 1);
+        Queued(queued)
     }
 }
+
+impl Drop for Queued<'_> {
+    fn drop(&mut self) {
+        self.0.update(|count| count - 1);
+    }
+}
+
+#[cfg(test)]
+mod tests;

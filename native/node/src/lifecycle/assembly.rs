@@ -117,6 +117,7 @@ fn assemble(core: usize, runtime: &Runtime, node: &Arc<Node>, assembly: &Assembl
         listen: plan.listen_s3,
         tables: node.tables(),
         logs: node.logs.clone(),
+        load: node.load.clone(),
     };
     let server = Server::start(runtime, &store, control.clone(), options)
         .map_err(|error| format!("cannot serve S3 on {}: {error}", plan.listen_s3))?;
@@ -158,6 +159,7 @@ fn serve_folder(core: usize, runtime: &Runtime, node: &Node, folder: &Folder) ->
         listen,
         tables: node.tables(),
         logs: node.logs.clone(),
+        load: node.load.clone(),
     };
     let server = Server::start_over(runtime, folder.clone(), control.clone(), options);
     Ok(Serving {

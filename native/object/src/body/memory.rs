@@ -3,14 +3,21 @@
 //! Admission control: a body waits until the minimum that it needs is free, and holds that until it ends, so every admitted body can
 //! finish. Only while others wait do the slowest clients lose their memory (`lease.rs`). Memory for read-ahead or healing is taken only if
 //! it is spare. Readers also have a reserve for their spans, so that uploads cannot reduce them to one block for each call.
-//! A download that resumes after a pause cannot be refused any more, so once it is overdue it may take that reserve, ahead of the queue.
+//!
+//! Bodies wait by user (fair-shares.md, "Memory"). Running ones cannot be preempted, so a user who holds little borrows from that reserve.
+//! A download that resumes after a pause cannot be refused any more, so once it is overdue it may take the reserve too.
+
+mod readers;
+
+pub(crate) use readers::Reader;
 
 use crate::body::lease::{Client, MemoryLease, MemoryLeases};
-use crate::body::memory_waits::MemoryWait;
+use crate::requester::account::{MemoryWait, current_user};
 use futures_channel::oneshot;
 use openlake_io::Runtime;
+use openlake_qos::{FairQueue, User};
+use readers::Readers;
 use std::cell::{Cell, RefCell};
-use std::collections::VecDeque;
 use std::rc::{Rc, Weak};
 use std::time::Duration;
 
@@ -34,17 +41,31 @@ pub(crate) struct BodyBudget {
     left: Cell<usize>,
     /// Used to read ahead.
     ahead: Cell<usize>,
-    /// Used for the spans of readers, including those that are read ahead.
-    spans: Cell<usize>,
-    readers: Cell<usize>,
-    waiting: RefCell<VecDeque<Waiting>>,
+    /// What bodies have borrowed from the readers' reserve for their needs.
+    borrowed: Cell<usize>,
+    readers: RefCell<Readers>,
+    /// It also knows what each flow holds.
+    waiting: RefCell<FairQueue<Flow, oneshot::Sender<Hold>>>,
     leases: Rc<MemoryLeases>,
 }
 
-struct Waiting {
-    bytes: usize,
-    is_overdue: bool,
-    admit: oneshot::Sender<Hold>,
+/// The kind of a body.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum BodyKind {
+    /// A response that has begun, and has waited in vain for as long as a new request would.
+    Overdue,
+    /// Any body of up to [`SMALL_BYTES`].
+    Small,
+    Download,
+    Upload,
+}
+
+/// The bodies that wait in one FIFO.
+type Flow = (User, BodyKind);
+
+fn flow_of(kind: BodyKind, bytes: usize) -> Flow {
+    let is_small = bytes <= SMALL_BYTES && kind != BodyKind::Overdue;
+    (current_user(), if is_small { BodyKind::Small } else { kind })
 }
 
 /// Memory taken. Dropping it gives it back.
@@ -52,30 +73,18 @@ pub(crate) struct Hold {
     budget: Rc<BodyBudget>,
     pub bytes: usize,
     usage: Usage,
+    /// The part of it that is from the readers' reserve.
+    borrowed: usize,
     lease: Option<Rc<MemoryLease>>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Usage {
+    /// Spare memory, or the need of a small body.
     Other,
-    Span,
-    SpanAhead,
-}
-
-/// Counts a reader among those that share the memory for spans, until it is dropped.
-pub(crate) struct Reader(Rc<BodyBudget>);
-
-impl Reader {
-    /// Its equal share of the memory that spans have or can get.
-    pub fn share_bytes(&self) -> usize {
-        (self.0.spans.get() + self.0.room_for_spans()) / self.0.readers.get()
-    }
-}
-
-impl Drop for Reader {
-    fn drop(&mut self) {
-        self.0.readers.update(|readers| readers - 1);
-    }
+    Need(Flow),
+    Span(User),
+    SpanAhead(User),
 }
 
 impl BodyBudget {
@@ -84,8 +93,8 @@ impl BodyBudget {
             bytes,
             left: Cell::new(bytes),
             ahead: Cell::new(0),
-            spans: Cell::new(0),
-            readers: Cell::new(0),
+            borrowed: Cell::new(0),
+            readers: RefCell::default(),
             waiting: RefCell::default(),
             leases: Rc::default(),
         })
@@ -97,22 +106,22 @@ impl BodyBudget {
             .then(|| self.take_leaving(bytes, self.bytes / RESERVED_FOR_NEEDS))
             .flatten()
     }
-    pub fn join_readers(self: &Rc<BodyBudget>) -> Reader {
-        self.readers.update(|readers| readers + 1);
-        Reader(self.clone())
-    }
     /// Takes memory for blocks that a client is about to get: what is spare, or from the readers' reserve.
-    pub fn take_span(self: &Rc<BodyBudget>, bytes: usize) -> Option<Hold> {
-        let mut hold = (bytes <= self.room_for_spans()).then(|| self.take_leaving(bytes, 0)).flatten()?;
-        hold.usage = Usage::Span;
-        self.spans.update(|spans| spans + bytes);
+    pub fn take_span(self: &Rc<BodyBudget>, user: User, bytes: usize) -> Option<Hold> {
+        let room = self.room_for_spans();
+        // A user beyond its share leaves some room, so that the others find it when they need it.
+        let is_beyond_share = self.readers.borrow().exceeds_share(user, bytes, room);
+        let headroom = if is_beyond_share { self.span_reserve() / 2 } else { 0 };
+        let mut hold = (bytes + headroom <= room).then(|| self.take_leaving(bytes, 0)).flatten()?;
+        hold.usage = Usage::Span(user);
+        self.readers.borrow_mut().add_span(user, bytes);
         Some(hold)
     }
     /// The same, to read further ahead of a client.
-    pub fn take_ahead(self: &Rc<BodyBudget>, bytes: usize) -> Option<Hold> {
+    pub fn take_ahead(self: &Rc<BodyBudget>, user: User, bytes: usize) -> Option<Hold> {
         let ahead = self.ahead.get().saturating_add(bytes);
-        let mut hold = (ahead <= AHEAD_BYTES).then(|| self.take_span(bytes)).flatten()?;
-        hold.usage = Usage::SpanAhead;
+        let mut hold = (ahead <= AHEAD_BYTES).then(|| self.take_span(user, bytes)).flatten()?;
+        hold.usage = Usage::SpanAhead(user);
         self.ahead.set(ahead);
         Some(hold)
     }
@@ -123,11 +132,11 @@ impl BodyBudget {
     fn kept_for_small(&self) -> usize {
         self.bytes / RESERVED_FOR_SMALL - self.span_reserve()
     }
-    fn borrowed_by_spans(&self) -> usize {
-        self.spans.get().min(self.span_reserve())
+    fn used_reserve(&self) -> usize {
+        (self.readers.borrow().span_bytes() + self.borrowed.get()).min(self.span_reserve())
     }
     fn room_for_spans(&self) -> usize {
-        let (left, borrowed) = (self.left.get(), self.borrowed_by_spans());
+        let (left, borrowed) = (self.left.get(), self.used_reserve());
         let is_short = !self.waiting.borrow().is_empty();
         let spare = if is_short {
             0
@@ -138,31 +147,22 @@ impl BodyBudget {
         spare.max(self.span_reserve() - borrowed).min(most)
     }
     /// Takes what a body needs to make progress, if it is free.
-    pub fn try_admit(self: &Rc<BodyBudget>, bytes: usize) -> Option<Hold> {
-        let is_first = bytes <= SMALL_BYTES || self.waiting.borrow().is_empty();
-        is_first.then(|| self.take_need(bytes)).flatten()
+    pub fn try_admit(self: &Rc<BodyBudget>, kind: BodyKind, bytes: usize) -> Option<Hold> {
+        if bytes <= SMALL_BYTES && kind != BodyKind::Overdue {
+            return self.take_leaving(bytes.min(self.bytes / 2), 0);
+        }
+        let (flow, mut waiting) = (flow_of(kind, bytes), self.waiting.borrow_mut());
+        let hold = self.take_need(flow, bytes, waiting.held(flow) as usize, waiting.is_empty())?;
+        Some(hold.owned_by(flow, &mut waiting))
     }
     /// The same, but waits for it. A caller that waits must hold no memory that others wait for.
-    pub async fn admit(self: &Rc<BodyBudget>, runtime: &Runtime, bytes: usize, timeout: Duration) -> Option<Hold> {
-        if let Some(hold) = self.try_admit(bytes) {
+    pub async fn admit(self: &Rc<BodyBudget>, runtime: &Runtime, kind: BodyKind, bytes: usize, timeout: Duration) -> Option<Hold> {
+        if let Some(hold) = self.try_admit(kind, bytes) {
             return Some(hold);
         }
-        self.wait(runtime, (bytes, false), timeout).await
-    }
-    /// The same for a response that has begun, and has waited in vain for as long as a new request would.
-    pub async fn admit_overdue(self: &Rc<BodyBudget>, runtime: &Runtime, bytes: usize, timeout: Duration) -> Option<Hold> {
-        self.wait(runtime, (bytes, true), timeout).await
-    }
-    async fn wait(self: &Rc<BodyBudget>, runtime: &Runtime, (bytes, is_overdue): (usize, bool), timeout: Duration) -> Option<Hold> {
         let (admit, mut hold) = oneshot::channel();
-        let waiter = Waiting { bytes, is_overdue, admit };
-        if is_overdue {
-            let place = self.waiting.borrow().iter().take_while(|other| other.is_overdue).count();
-            self.waiting.borrow_mut().insert(place, waiter);
-            self.look();
-        } else {
-            self.waiting.borrow_mut().push_back(waiter);
-        }
+        self.waiting.borrow_mut().push(flow_of(kind, bytes), bytes as u64, admit);
+        self.look();
         let (_look, _wait) = (LookAgain(self), MemoryWait::begin(runtime));
         let began = runtime.now();
         loop {
@@ -175,11 +175,30 @@ impl BodyBudget {
         }
     }
 
-    /// A body that needs more than half of all memory counts as needing half, so a stream of small bodies cannot starve it.
-    fn take_need(self: &Rc<BodyBudget>, bytes: usize) -> Option<Hold> {
-        let for_small = self.bytes / RESERVED_FOR_SMALL - self.borrowed_by_spans();
-        let reserved = if bytes <= SMALL_BYTES { 0 } else { for_small };
-        self.take_leaving(bytes.min(self.bytes / 2), reserved)
+    /// `held`: by the flow. `is_next`: no large body is ahead of it. A body that needs more than half of all memory counts as needing half,
+    /// so a stream of small bodies cannot starve it.
+    fn take_need(self: &Rc<BodyBudget>, flow: Flow, bytes: usize, held: usize, is_next: bool) -> Option<Hold> {
+        let bytes = bytes.min(self.bytes / 2);
+        let reserved = match flow {
+            (_, BodyKind::Small) => return self.take_leaving(bytes, 0),
+            (_, BodyKind::Overdue) => return self.take_leaving(bytes, self.kept_for_small()),
+            _ => self.bytes / RESERVED_FOR_SMALL - self.used_reserve(),
+        };
+        let common = is_next.then(|| self.take_leaving(bytes, reserved)).flatten();
+        common.or_else(|| self.borrow_need(flow, bytes, held))
+    }
+    /// One flow may borrow half of the readers' reserve, and so may all uploads together.
+    fn borrow_need(self: &Rc<BodyBudget>, (user, kind): Flow, bytes: usize, held: usize) -> Option<Hold> {
+        let half = self.span_reserve() / 2;
+        let limit = if kind == BodyKind::Upload { half } else { self.span_reserve() };
+        let holds_little = user != User::NODE && (held == 0 || held + bytes <= half);
+        if !holds_little || self.borrowed.get() + bytes > limit {
+            return None;
+        }
+        let mut hold = self.take_leaving(bytes, self.kept_for_small())?;
+        hold.borrowed = bytes;
+        self.borrowed.update(|borrowed| borrowed + bytes);
+        Some(hold)
     }
     fn take_leaving(self: &Rc<BodyBudget>, bytes: usize, reserved: usize) -> Option<Hold> {
         let left = self.left.get().checked_sub(bytes).filter(|left| *left >= reserved)?;
@@ -189,40 +208,50 @@ impl BodyBudget {
             budget,
             bytes,
             usage: Usage::Other,
+            borrowed: 0,
             lease: None,
         })
     }
-    /// Admits waiting bodies that there is memory for: large ones in their order, small ones past them.
+    /// Admits waiting bodies that there is memory for.
     fn look(self: &Rc<BodyBudget>) {
-        let mut waiting = self.waiting.borrow_mut();
-        waiting.retain(|waiting| !waiting.admit.is_canceled());
-        let (mut place, mut is_large_waiting) = (0, false);
-        while let Some(next) = waiting.get(place) {
-            let is_large = next.bytes > SMALL_BYTES;
-            let hold = if is_large && is_large_waiting {
-                None
-            } else if next.is_overdue {
-                self.take_leaving(next.bytes.min(self.bytes / 2), self.kept_for_small())
-            } else {
-                self.take_need(next.bytes)
+        loop {
+            let mut waiting = self.waiting.borrow_mut();
+            let Some((flow, hold)) = self.next_to_leave(&waiting) else { return };
+            let Some(hold) = hold else {
+                waiting.discard(flow);
+                continue;
             };
-            match hold {
-                Some(hold) => {
-                    if let Some(next) = waiting.remove(place) {
-                        // Waiters that gave up were removed above.
-                        let _ = next.admit.send(hold);
-                    }
-                }
-                None => {
-                    is_large_waiting |= is_large;
-                    place += 1;
-                }
-            }
+            let (hold, waiter) = (hold.owned_by(flow, &mut waiting), waiting.serve(flow));
+            drop(waiting);
+            drop(waiter.map(|waiter| waiter.send(hold)));
         }
+    }
+    /// The first flow whose next body gets memory, or has given up and gets none. Small bodies and borrowers pass a large one that waits.
+    fn next_to_leave(self: &Rc<BodyBudget>, waiting: &FairQueue<Flow, oneshot::Sender<Hold>>) -> Option<(Flow, Option<Hold>)> {
+        let mut is_next = true;
+        for (flow, bytes, waiter) in waiting.heads() {
+            if waiter.is_canceled() {
+                return Some((flow, None));
+            }
+            if let Some(hold) = self.take_need(flow, bytes as usize, waiting.held(flow) as usize, is_next) {
+                return Some((flow, Some(hold)));
+            }
+            is_next &= flow.1 == BodyKind::Small;
+        }
+        None
     }
 }
 
 impl Hold {
+    /// Counts the need of a large body for its flow.
+    fn owned_by<T>(mut self, flow: Flow, holdings: &mut FairQueue<Flow, T>) -> Hold {
+        if flow.1 != BodyKind::Small {
+            self.usage = Usage::Need(flow);
+            holdings.hold(flow, self.bytes as u64);
+        }
+        self
+    }
+
     /// Leases the memory to a client, who may have to give it back early. The result is void once the memory is given back.
     pub fn lease_to(&mut self, client: Client) -> Weak<MemoryLease> {
         let lease = MemoryLease::new(&self.budget.leases, self.bytes, client);
@@ -234,31 +263,49 @@ impl Hold {
     /// Releases all but `bytes`, and ends the lease.
     pub fn shrink_to(&mut self, bytes: usize) {
         let given_back = self.bytes.saturating_sub(bytes);
+        let repaid = self.borrowed.min(given_back);
         self.bytes -= given_back;
+        self.borrowed -= repaid;
         drop(Hold {
             budget: self.budget.clone(),
             bytes: given_back,
             usage: self.usage,
+            borrowed: repaid,
             lease: self.lease.take(),
         });
     }
-    /// Adds other memory to it, which was taken in the same way.
+    /// Adds the memory of another need to this one.
     pub fn join(&mut self, mut other: Hold) {
-        self.bytes += std::mem::take(&mut other.bytes);
+        let bytes = std::mem::take(&mut other.bytes);
+        self.bytes += bytes;
+        self.borrowed += std::mem::take(&mut other.borrowed);
+        let mut holdings = self.budget.waiting.borrow_mut();
+        if let Usage::Need(flow) = std::mem::replace(&mut other.usage, Usage::Other) {
+            holdings.release(flow, bytes as u64);
+        }
+        if let Usage::Need(flow) = self.usage {
+            holdings.hold(flow, bytes as u64);
+        }
+        drop(holdings);
     }
 }
 
 impl Drop for Hold {
     fn drop(&mut self) {
-        if self.usage != Usage::Other {
-            self.budget.spans.update(|spans| spans - self.bytes);
+        let budget = &self.budget;
+        match self.usage {
+            Usage::Other => {}
+            Usage::Need(flow) => budget.waiting.borrow_mut().release(flow, self.bytes as u64),
+            Usage::Span(user) => budget.readers.borrow_mut().remove_span(user, self.bytes),
+            Usage::SpanAhead(user) => {
+                budget.readers.borrow_mut().remove_span(user, self.bytes);
+                budget.ahead.update(|ahead| ahead - self.bytes);
+            }
         }
-        if self.usage == Usage::SpanAhead {
-            self.budget.ahead.set(self.budget.ahead.get() - self.bytes);
-        }
-        self.budget.left.set(self.budget.left.get() + self.bytes);
-        if !self.budget.waiting.borrow().is_empty() {
-            self.budget.look();
+        budget.borrowed.update(|borrowed| borrowed - self.borrowed);
+        budget.left.update(|left| left + self.bytes);
+        if !budget.waiting.borrow().is_empty() {
+            budget.look();
         }
     }
 }

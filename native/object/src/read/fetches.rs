@@ -40,7 +40,7 @@ impl Fetches {
         let Some(grant) = operation
             .coordinator
             .slots
-            .request_grant(operation.slot_id(slot), operation.urgency(), bytes)
+            .request_grant(operation.user(), operation.slot_id(slot), operation.urgency(), bytes)
         else {
             let asked = async move { (slot, operation.ask(slot, &request).await) };
             self.pending.push(asked.boxed_local());

@@ -199,7 +199,7 @@ impl Delivery {
         }
         let all = stripes.end - stripes.start;
         let bytes = count(slots) * (all * version.geometry.block()) as usize;
-        let hold = version.operation.coordinator.body_budget.take_span(bytes);
+        let hold = version.operation.coordinator.body_budget.take_span(version.operation.user(), bytes);
         let step = if hold.is_some() { all } else { 1 };
         for first in stripes.step_by(step as usize) {
             if self.client.has_ended() {

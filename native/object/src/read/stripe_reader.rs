@@ -243,7 +243,8 @@ impl StripeReader {
             return None;
         }
         let (budget, stripe) = (&self.version.operation.coordinator.body_budget, self.version.geometry.stripe());
-        let share = self.reader.get_or_insert_with(|| budget.join_readers()).share_bytes() as u64;
+        let join = || Reader::join(budget, self.version.operation.user());
+        let share = self.reader.get_or_insert_with(join).share_bytes() as u64;
         let stripes = (MIN_SPAN_BYTES / stripe).max(SPAN_STRIPES).min(share / stripe);
         let length = self.peek(stripes, u64::from(share / stripe > stripes))?;
         if self.ahead.is_empty() && self.ready.is_empty() {
@@ -254,12 +255,12 @@ impl StripeReader {
 
     /// A read is made ahead of time only if the share has room for all of it, because short calls cost more than waiting does.
     fn hold_ahead(&self, length: u64, share: u64) -> Option<Hold> {
-        let budget = &self.coordinator().body_budget;
+        let (budget, user) = (&self.coordinator().body_budget, self.version.operation.user());
         let holds = self.ahead.iter().map(|(_, hold)| hold).chain([&self.held]).flatten();
         let held: usize = holds.map(|hold| hold.bytes).sum();
         match held as u64 + length <= share {
-            true if self.ahead.is_empty() => budget.take_span(length as usize),
-            true => budget.take_ahead(length as usize),
+            true if self.ahead.is_empty() => budget.take_span(user, length as usize),
+            true => budget.take_ahead(user, length as usize),
             false => None,
         }
     }
@@ -268,7 +269,8 @@ impl StripeReader {
     fn awaited_span(&self, stripes: u64, length: u64) -> Option<(u64, Option<Hold>)> {
         let (budget, stripe) = (&self.coordinator().body_budget, self.version.geometry.stripe());
         let lengths = [Some(length), self.peek(stripes / 2, 0), self.peek(1, 0)].into_iter().flatten();
-        let mut spans = lengths.filter_map(|length| Some((length, Some(budget.take_span(length as usize)?))));
+        let user = self.version.operation.user();
+        let mut spans = lengths.filter_map(|length| Some((length, Some(budget.take_span(user, length as usize)?))));
         spans.next().or_else(|| {
             let (first, block) = (
                 self.position % stripe,

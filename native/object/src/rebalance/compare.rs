@@ -1,6 +1,7 @@
 //! One pass over a range: copies each leaving key that its target lacks, or holds in another version or on too few drives
 //! (rebalancing.md, "Moving a range").
 
+use crate::body::memory::BodyKind;
 use crate::error::StoreError;
 use crate::list::set_cursor::after;
 use crate::pacing::pace::MAX_AT_ONCE;
@@ -290,7 +291,11 @@ impl<'run> Pass<'run> {
             Box::pin(sealed_copies.transfer(&source, located, &target, &candidates)).await?
         } else {
             let needed = needed_to_transfer(&target, &head);
-            let _memory = target.coordinator.admit(needed).await.map_err(ReadError::Failed)?;
+            let _memory = target
+                .coordinator
+                .admit(BodyKind::Upload, needed)
+                .await
+                .map_err(ReadError::Failed)?;
             sealed_copies.supersede(key, head.write_id);
             Box::pin(transfer(&source, located, &target, &candidates, Some(pace))).await?
         };

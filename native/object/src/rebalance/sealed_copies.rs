@@ -1,5 +1,6 @@
 //! Copies under a seal: their memory, and the bytes that they leave staged when the seal times out.
 
+use crate::body::memory::BodyKind;
 use crate::read::version::{Located, ReadError};
 use crate::set::operation::Operation;
 use crate::write::duplicates::Candidates;
@@ -35,7 +36,7 @@ impl SealedCopies {
         candidates: &Candidates,
     ) -> Result<Transferred, ReadError> {
         let needed = usize::try_from(needed_to_transfer(target, &located.head)).unwrap_or(usize::MAX);
-        let memory = target.coordinator.body_budget.try_admit(needed);
+        let memory = target.coordinator.body_budget.try_admit(BodyKind::Upload, needed);
         let _overdraft = match memory {
             Some(_) => None,
             None => Some(self.overdraft.lock().await),

@@ -1,14 +1,16 @@
 //! One core's coordinator: what every operation on any key needs.
 
-use crate::body::memory::{BodyBudget, Hold};
+use crate::body::memory::{BodyBudget, BodyKind, Hold};
 use crate::body::wrapping_keys::WrappingKeys;
 use crate::error::StoreError;
+use crate::requester::account::has_client_gone;
 use crate::set::ballots::{Ballots, ballot_boot};
 use crate::set::bucket_view::BucketView;
 use crate::set::cache_slot::record::CacheRecords;
 use crate::set::client_latency::CoreLatency;
 use crate::set::cluster_version::RecordedVersion;
 use crate::set::degraded_reads::DegradedReads;
+use crate::set::drive_queues::DriveQueues;
 use crate::set::hedge_budget::HedgeBudget;
 use crate::set::hints::Hints;
 use crate::set::key_queue::KeyQueue;
@@ -86,6 +88,7 @@ pub(crate) struct Coordinator {
     /// Memory for versions that are being preserved. The writer already holds memory for its own body, and must not wait on that budget
     /// again.
     pub preserve_budget: Rc<BodyBudget>,
+    pub drive_queues: DriveQueues,
     /// Requests of clients that move bytes, so far: healing steps back while there are many.
     pub client_requests: Cell<u64>,
     /// Of reads until their first bytes, and of small writes.
@@ -127,6 +130,7 @@ impl Coordinator {
             turns: Cell::default(),
             body_budget: BodyBudget::new(options.body_bytes),
             preserve_budget: BodyBudget::new(PRESERVE_BYTES),
+            drive_queues: DriveQueues::new(runtime),
             client_requests: Cell::default(),
             client_latency: Arc::default(),
             first_bytes: RunningMean::default(),
@@ -201,10 +205,11 @@ impl Coordinator {
         self.client_latency.record(self.runtime.now().since(began));
     }
     /// Waits for the memory that a client's body needs to make progress. It is kept until the body's end.
-    pub async fn admit(&self, bytes: u64) -> Result<Hold, StoreError> {
-        let bytes = usize::try_from(bytes).unwrap_or(usize::MAX);
-        let hold = self.body_budget.admit(&self.runtime, bytes, self.deadline).await;
-        hold.ok_or(StoreError::Busy)
+    pub async fn admit(&self, kind: BodyKind, bytes: u64) -> Result<Hold, StoreError> {
+        let (bytes, began) = (usize::try_from(bytes).unwrap_or(usize::MAX), self.runtime.now());
+        let hold = self.body_budget.admit(&self.runtime, kind, bytes, self.deadline).await;
+        let is_awaited = !has_client_gone(self.runtime.now().since(began));
+        hold.filter(|_| is_awaited).ok_or(StoreError::Busy)
     }
     /// A ballot never used before, above `min_ballot`.
     pub fn next_ballot(&self, min_ballot: Ballot) -> Ballot {

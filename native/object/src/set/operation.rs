@@ -2,6 +2,7 @@
 
 use crate::body::stripe::{BLOCK_SHIFT, REPLICATE_BELOW_BYTES};
 use crate::error::StoreError;
+use crate::requester::account::current_user;
 use crate::set::bucket_view::Terms;
 use crate::set::cache_slot::ask::{answer_of_empty, ask_cache_home};
 use crate::set::client_terms::ClientTerms;
@@ -21,6 +22,7 @@ use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
 use openlake_drive::{Answer, Ballot, Coding, Head, Key, NARROW_OBJECT_BYTES, RESERVED_BUCKET, Request, Space, WriteId};
 use openlake_peer::{CallError, ClusterLayout, SetLayout, SlotId, Urgency};
+use openlake_qos::User;
 use smallvec::SmallVec;
 use std::cell::Cell;
 use std::rc::Rc;
@@ -44,6 +46,7 @@ pub(crate) struct Operation {
     storing: Cell<bool>,
     refused: Cell<bool>,
     urgency: Cell<Urgency>,
+    user: Cell<User>,
 }
 
 impl Operation {
@@ -96,12 +99,14 @@ impl Operation {
             storing: Cell::new(false),
             refused: Cell::new(false),
             urgency: Cell::new(Urgency::Read),
+            user: Cell::new(current_user()),
         }))
     }
     /// The same for another key of this set (a part of the object).
     pub fn sibling(&self, key: Key) -> Result<Rc<Operation>, StoreError> {
         let sibling = Operation::at(&self.coordinator, key, self.terms.current(), self.destination())?;
         sibling.urgency.set(self.urgency.get());
+        sibling.user.set(self.user());
         sibling.deadline.set_excludes_grants(self.deadline.excludes_grants());
         Ok(sibling)
     }
@@ -112,6 +117,7 @@ impl Operation {
         }
         let operation = Operation::new(&self.coordinator, key, self.terms.current())?;
         operation.urgency.set(self.urgency());
+        operation.user.set(self.user());
         operation.deadline.set_excludes_grants(self.deadline.excludes_grants());
         Ok(operation)
     }
@@ -124,6 +130,10 @@ impl Operation {
     /// What the bytes that it reads are for.
     pub fn urgency(&self) -> Urgency {
         self.urgency.get()
+    }
+    /// In whose turn it waits for drives and grants.
+    pub fn user(&self) -> User {
+        self.user.get()
     }
     /// No client waits for it.
     pub fn note_healing(&self) {
@@ -277,6 +287,7 @@ impl Operation {
             deadline: &self.deadline,
             silences: &self.silences,
             urgency: self.urgency.get(),
+            user: self.user(),
         }
     }
     /// Asks a slot if that can answer at once, without waiting. `None`: use `call`.

@@ -4,6 +4,7 @@ use crate::set::client_terms::ClientTerms;
 use crate::set::coordinator::Coordinator;
 use crate::set::deadline::Deadline;
 use crate::set::degraded_reads::DegradedReads;
+use crate::set::drive_queues::{DriveTurn, blocks_of, small_writes_of};
 use crate::set::router::Router;
 use crate::set::silence::{Silence, Silences, describe, is_backfilling};
 use crate::set::target::Target;
@@ -11,6 +12,7 @@ use crate::set::timed_call::TimedCall;
 use openlake_drive::mutation::{Mutation, is_on};
 use openlake_drive::{Answer, REQUEST_WORK_BYTES, Request, Route, Shard};
 use openlake_peer::{CallError, Fence, SlotId, Urgency};
+use openlake_qos::User;
 
 /// How often a request is sent again because a node knows a newer bucket revision.
 const FENCE_RETRIES: u32 = 4;
@@ -38,6 +40,7 @@ pub(crate) struct Caller<'operation> {
     pub(super) deadline: &'operation Deadline,
     pub(super) silences: &'operation Silences,
     pub(super) urgency: Urgency,
+    pub(super) user: User,
 }
 
 impl<'operation> Caller<'operation> {
@@ -102,18 +105,40 @@ impl<'operation> Caller<'operation> {
         }
     }
 
+    /// Waits until a write whose records carry its payload may be proposed.
+    pub async fn await_turn_of_small_write(self) -> Option<DriveTurn<'operation>> {
+        self.await_turn(small_writes_of(self.router.destination.set().id), 1).await
+    }
+
+    /// A cache bucket takes a call that waits for a miss, so its calls do not.
+    async fn await_turn(&self, slot: SlotId, blocks: u64) -> Option<DriveTurn<'operation>> {
+        if self.urgency == Urgency::Healing || self.target().properties().evicts {
+            return None;
+        }
+        let queues = &self.coordinator.drive_queues;
+        let turn = queues.await_turn(self.user, slot, blocks, self.deadline.remaining()).await?;
+        if turn.has_waited {
+            self.deadline.note_grant_wait();
+        }
+        Some(turn)
+    }
+
     async fn call_once(&self, slot: u8, fence: Option<Fence>, route: Route, request: &Request) -> Result<Answer, CallError> {
-        let coordinator = self.coordinator;
+        let (coordinator, id) = (self.coordinator, self.slot_id(slot));
+        let turn = match blocks_of(request) {
+            Some(blocks) => self.await_turn(id, blocks).await,
+            None => None,
+        };
         let limit = self.target().timeout(request, coordinator.deadline, self.deadline.remaining());
         if limit.is_zero() {
             self.note_failure(slot, request, Silence::Other("the operation timed out".to_owned()));
             return Err(CallError::Timeout);
         }
-        let id = self.slot_id(slot);
         self.count_call(request);
         let timed = self.time_call(slot, request);
         let result = coordinator.slots.call(id, fence, route, request.clone(), limit).await;
         timed.into_iter().for_each(|timed| timed.end(&result));
+        turn.into_iter().filter(|_| result.is_ok()).for_each(DriveTurn::end);
         coordinator.work.add(result.as_ref().map_or(0, Answer::block_bytes) as u64);
         // Earlier responses may be from a replaced machine, and must not complete a quorum (protocol.md, "Replaced machines").
         let set = self.router.destination.set();

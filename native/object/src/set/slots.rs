@@ -5,6 +5,7 @@ use futures_util::future::LocalBoxFuture;
 use openlake_drive::{Answer, Ballot, Drive, Request, Route};
 use openlake_io::Instant;
 use openlake_peer::{CallError, ClusterLayout, Fence, Grant, JobHandler, Mesh, NodeAnswer, NodeRequest, SetLayout, SlotId, Urgency};
+use openlake_qos::User;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -38,7 +39,7 @@ pub trait Slots {
         None
     }
     /// Waits until the slot's node may send so many bytes to this one. `None`: it may at once.
-    fn request_grant(&self, _slot: SlotId, _urgency: Urgency, _bytes: u64) -> Option<LocalBoxFuture<'static, Grant>> {
+    fn request_grant(&self, _user: User, _slot: SlotId, _urgency: Urgency, _bytes: u64) -> Option<LocalBoxFuture<'static, Grant>> {
         None
     }
     /// The mesh, which signs shard grants, serves their bearers, and delivers blocks. `None`: there is none of that.
@@ -104,8 +105,8 @@ impl Slots for Mesh {
     fn call_in_memory(&self, slot: SlotId, fence: Option<Fence>, route: Route, request: &Request) -> Option<Answer> {
         Mesh::call_in_memory(self, slot, fence, route, request)
     }
-    fn request_grant(&self, slot: SlotId, urgency: Urgency, bytes: u64) -> Option<LocalBoxFuture<'static, Grant>> {
-        Some(Mesh::request_grant(self, slot, urgency, bytes)?.boxed_local())
+    fn request_grant(&self, user: User, slot: SlotId, urgency: Urgency, bytes: u64) -> Option<LocalBoxFuture<'static, Grant>> {
+        Some(Mesh::request_grant(self, user, slot, urgency, bytes)?.boxed_local())
     }
     fn mesh(&self) -> Option<&Mesh> {
         Some(self)

@@ -3,7 +3,7 @@
 use crate::admission::{Intent, operation_on};
 use crate::body::byte_span::ByteSpan;
 use crate::body::encryption::Opening;
-use crate::body::memory::Hold;
+use crate::body::memory::{BodyKind, Hold};
 use crate::body::stripe::{INLINE_BYTES, geometry_of};
 use crate::error::StoreError;
 use crate::metadata::link_mark::{is_fetched, is_stub};
@@ -84,18 +84,18 @@ pub(crate) async fn open_range(
     // Before any memory is asked for, as a key management service may take long.
     let opening = Opening::of(&coordinator.keys, &operation.key, &head.metadata).await;
     let opening = opening.map_err(ReadError::Failed)?;
-    let needed = needed_bytes(&head, length)
-        + match purpose {
-            Purpose::Reply | Purpose::Region | Purpose::Direct => 0,
-            Purpose::Copy => needed_to_store(operation, encrypted_length(length)),
-        };
-    let mut place = match coordinator.body_budget.try_admit(needed as usize) {
+    let (kind, needed_to_copy) = match purpose {
+        Purpose::Reply | Purpose::Region | Purpose::Direct => (BodyKind::Download, 0),
+        Purpose::Copy => (BodyKind::Upload, needed_to_store(operation, encrypted_length(length))),
+    };
+    let needed = needed_bytes(&head, length) + needed_to_copy;
+    let mut place = match coordinator.body_budget.try_admit(kind, needed as usize) {
         Some(place) => place,
         None => {
             // A request that waits for memory must hold none that others wait for.
             located.release_bytes();
             brought = None;
-            let place = coordinator.admit(needed).await.map_err(ReadError::Failed)?;
+            let place = coordinator.admit(kind, needed).await.map_err(ReadError::Failed)?;
             operation.deadline.restart();
             place
         }

@@ -1,17 +1,21 @@
 //! A holder's side of a direct transfer: checks a client's request against its grant, and passes it to the drive (direct.md).
 
 use crate::body::held_memory::HeldMemory;
+use crate::body::memory::BodyKind;
 use crate::error::Pending;
 use crate::read::stripe_reader::MIN_READER_BYTES;
+use crate::requester::account::current_user;
+use crate::set::coordinator::Coordinator;
+use crate::set::drive_queues::DriveTurn;
 use crate::store::Store;
 use futures_util::future::LocalBoxFuture;
 use openlake_direct::MAX_REQUEST_BYTES;
 use openlake_drive::{Answer, Block, ClientRequest, Request, ShardBytes, SuppliedBlocks, Verifier};
-use openlake_io::Runtime;
 use openlake_peer::{Bearer, Grant, Mesh, ShardGrant, SlotId, Urgency};
 use std::ops::Range;
+use std::rc::Rc;
 
-/// All clients share one sender's part of the port, and their slowness alone does not count as packet loss.
+/// All clients of a user share one sender's part of the port, and their slowness alone does not count as packet loss.
 const CLIENTS: u32 = u32::MAX;
 
 /// What a client asks of a holder.
@@ -35,7 +39,7 @@ pub enum ShardRefusal {
 
 /// A request that its grant allows, for a drive of this node.
 pub struct GrantedShard {
-    runtime: Runtime,
+    coordinator: Rc<Coordinator>,
     mesh: Mesh,
     grant: ShardGrant,
     slot: SlotId,
@@ -80,7 +84,7 @@ impl Store {
         }
         self.coordinator.note_client();
         Ok(GrantedShard {
-            runtime: self.coordinator.runtime.clone(),
+            coordinator: self.coordinator.clone(),
             mesh: mesh.clone(),
             grant,
             slot,
@@ -88,13 +92,22 @@ impl Store {
             stripes,
         })
     }
+    /// The name of the hidden bucket with this id, which is the record of a signer.
+    pub fn signer_record_name(&self, id: u64) -> Option<String> {
+        self.buckets.table.name_of(id)
+    }
     /// Takes memory for bodies that no body needs, if there is that much.
     pub fn hold_spare_memory(&self, bytes: usize) -> Option<HeldMemory> {
         self.coordinator.body_budget.take(bytes).map(HeldMemory::without_lease)
     }
     /// Waits for memory that is not leased, because its holder has a timeout of its own.
     pub fn hold_memory_briefly(&self, bytes: u64) -> Pending<'_, HeldMemory> {
-        Box::pin(async move { self.coordinator.admit(bytes).await.map(HeldMemory::without_lease) })
+        Box::pin(async move {
+            self.coordinator
+                .admit(BodyKind::Download, bytes)
+                .await
+                .map(HeldMemory::without_lease)
+        })
     }
 }
 
@@ -122,7 +135,7 @@ impl GrantedShard {
         Box::pin(async move {
             let mut shard = self.read_stored(Verifier::Caller).await?;
             if self.stored_bytes() > MIN_READER_BYTES {
-                self.runtime.bulk_turn().await;
+                self.coordinator.runtime.bulk_turn().await;
             }
             if !shard.blocks.iter().flatten().all(Block::is_intact) {
                 // So that the drive finds the damage, and has it healed.
@@ -152,19 +165,30 @@ impl GrantedShard {
             first: self.stripes.start as u32,
             count: (self.stripes.end - self.stripes.start) as u32,
         });
-        match self
-            .mesh
-            .serve_client(&self.grant, self.slot, ClientRequest::Read(request, verifier))
-            .await
-        {
+        match self.serve(ClientRequest::Read(request, verifier)).await {
             Answer::Blocks(shard) => Ok(shard),
             other => Err(refusal(other)),
         }
     }
 
+    /// Passes a request to the drive, in its user's turn.
+    async fn serve(&self, request: ClientRequest) -> Answer {
+        let (queues, blocks) = (&self.coordinator.drive_queues, self.stripes.end - self.stripes.start);
+        let turn = queues
+            .await_turn(current_user(), self.slot, blocks, self.coordinator.deadline)
+            .await;
+        let answer = self.mesh.serve_client(&self.grant, self.slot, request).await;
+        turn.into_iter().for_each(DriveTurn::end);
+        answer
+    }
+
     /// Waits until the client may send the blocks to this node's port.
     pub fn pace(&self) -> LocalBoxFuture<'_, Grant> {
-        Box::pin(self.mesh.port().request_grant(CLIENTS, Urgency::Upload, self.stored_bytes()))
+        Box::pin(
+            self.mesh
+                .port()
+                .request_grant_for(current_user(), CLIENTS, Urgency::Upload, self.stored_bytes()),
+        )
     }
 
     /// Stages its blocks.
@@ -175,10 +199,10 @@ impl GrantedShard {
             }
             let expected = self.mesh.expected_shard(&self.grant, self.slot).await;
             let expected = expected.map_err(|answer| refusal(*answer))?;
-            self.runtime.bulk_turn().await;
+            self.coordinator.runtime.bulk_turn().await;
             let offset = self.stripes.start * self.grant.span.geometry.block();
             let request = ClientRequest::Supply(Box::new(SuppliedBlocks::new(expected, offset, &bytes)));
-            match self.mesh.serve_client(&self.grant, self.slot, request).await {
+            match self.serve(request).await {
                 Answer::Staged { .. } => Ok(()),
                 other => Err(refusal(other)),
             }

@@ -2,7 +2,7 @@
 
 use crate::body::encryption::{CustomerKey, Opening};
 use crate::body::lease::{Client, MemoryLease};
-use crate::body::memory::Hold;
+use crate::body::memory::{BodyKind, Hold};
 use crate::body::stored::StoredBytes;
 use crate::error::{Pending, StoreError};
 use crate::multipart::part_reader::PartReader;
@@ -225,8 +225,11 @@ impl ObjectBody {
             Source::Empty | Source::Remote(_) => return true,
         };
         let (budget, runtime) = (&coordinator.body_budget, &coordinator.runtime);
-        let hold = match budget.admit(runtime, self.given_back, coordinator.deadline).await {
-            None => budget.admit_overdue(runtime, self.given_back, RESUME_TIMEOUT).await,
+        let hold = match budget
+            .admit(runtime, BodyKind::Download, self.given_back, coordinator.deadline)
+            .await
+        {
+            None => budget.admit(runtime, BodyKind::Overdue, self.given_back, RESUME_TIMEOUT).await,
             hold => hold,
         };
         let Some((place, hold)) = self.place.as_mut().zip(hold) else {

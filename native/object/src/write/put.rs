@@ -2,7 +2,7 @@
 
 use crate::body::encrypted_body::EncryptedBody;
 use crate::body::lease::Client;
-use crate::body::memory::Hold;
+use crate::body::memory::{BodyKind, Hold};
 use crate::body::stream::{Body, HeldBody, ResumedBody, read_small};
 use crate::body::stripe::{INLINE_BYTES, geometry_of};
 use crate::cache::write::write_cached;
@@ -16,6 +16,7 @@ use crate::metadata::Metadata;
 use crate::metadata::version_id::as_new_version;
 use crate::protocol::proposal::Proposal;
 use crate::set::bucket_view::Versioning;
+use crate::set::drive_queues::DriveTurn;
 use crate::set::operation::Operation;
 use crate::set::target::Target;
 use crate::write::stage::{self, Staged, stage};
@@ -83,7 +84,10 @@ pub(crate) async fn receive_body(operation: &Rc<Operation>, write_id: WriteId, b
     let memory = if body.brings_memory() || supplied.is_some() {
         None
     } else {
-        let mut place = operation.coordinator.admit(needed_to_store(operation, length)).await?;
+        let mut place = operation
+            .coordinator
+            .admit(BodyKind::Upload, needed_to_store(operation, length))
+            .await?;
         body.use_lease(place.lease_to(Client::Sends));
         Some(place)
     };
@@ -176,7 +180,12 @@ impl ReceivedBody {
         let (write_id, label) = (self.write_id, &self.label);
         let bounds = Bounds { min_ballot, shared: None };
         match &self.bytes {
-            ReceivedBytes::Small(payload) => put_payload_under(operation, write_id, payload, label, rules, bounds).await,
+            ReceivedBytes::Small(payload) => {
+                let turn = operation.caller().await_turn_of_small_write().await;
+                let origin = put_payload_under(operation, write_id, payload, label, rules, bounds).await;
+                turn.into_iter().filter(|_| origin.is_ok()).for_each(DriveTurn::end);
+                origin
+            }
             ReceivedBytes::Staged(coding, staged) => {
                 let template = template(operation, write_id, *coding, self.length, label, &rules.condition);
                 let draft = Proposal::new(template, staged.shards.clone());

@@ -23,7 +23,7 @@ async fn exchange(runtime: &Runtime, node: &Node, index: u8) {
     for _ in 0..20 {
         let grant = node
             .mesh
-            .request_grant(slot(index), Urgency::Read, LARGE as u64)
+            .request_grant(openlake_peer::User::NODE, slot(index), Urgency::Read, LARGE as u64)
             .expect("it is another node's");
         let grant = grant.await;
         let answer = node.ask(index, blocks(4)).await;

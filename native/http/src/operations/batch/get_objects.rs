@@ -1,6 +1,7 @@
 //! GetObjects (`POST /BUCKET?batch`): many objects or ranges in one response, each with a status of its own.
 
 use crate::errors::{Failure, code};
+use crate::load::meter::Meter;
 use crate::logs::record::{Described, EntryRecord};
 use crate::message::data_path::DataPath;
 use crate::message::reply::Reply;
@@ -18,6 +19,7 @@ use crate::transport::output::{Output, SendError};
 use bytes::Bytes;
 use openlake_object::Versioning;
 use std::cell::Cell;
+use std::rc::Rc;
 
 const FORMAT: ListFormat = ListFormat {
     max_entries: 1000,
@@ -94,6 +96,7 @@ impl Batch<'_> {
             is_paused: &is_paused,
             window: Window::new(state, &self.request, &self.shared, &self.entries),
             response: Response::new(output, head, pause, self.is_chunked),
+            meter: &output.meter,
             report: BatchReport::default(),
         };
         let sent = transfer.run(&self.entries).await;
@@ -121,12 +124,18 @@ struct Transfer<'b, O: Objects> {
     is_paused: &'b Cell<bool>,
     window: Window<'b, O>,
     response: Response<'b, O::Reader>,
+    meter: &'b Rc<Meter>,
     report: BatchReport,
 }
 
 impl<O: Objects> Transfer<'_, O> {
     async fn run(&mut self, entries: &[Entry]) -> Result<(), SendError> {
-        for entry in entries {
+        for (index, entry) in entries.iter().enumerate() {
+            // The request itself was charged for the first key.
+            if let Some(pacing) = (index > 0).then(|| self.meter.note_key()).flatten() {
+                self.flush(false).await?;
+                self.window.during(self.is_paused, pacing).await;
+            }
             // The next entry may wait for memory, and only spare memory may be held meanwhile.
             if self.response.is_full() || (self.response.holds_memory() && !self.state.objects.has_spare_memory(0)) {
                 self.flush(false).await?;

@@ -31,6 +31,7 @@ pub(crate) async fn head_objects<O: Objects>(
     if shared.is_cache
         && let Some(found) = look_up(state, request, &shared, FORMAT.entries(&body)?).await?
     {
+        input.meter.charge_keys(found.len().saturating_sub(1) as u64);
         let byte = |bits: &[bool]| bits.iter().rev().fold(0, |byte, bit| byte << 1 | u8::from(*bit));
         return Ok(reply_with(found.chunks(8).map(byte).collect()));
     }
@@ -43,6 +44,7 @@ pub(crate) async fn head_objects<O: Objects>(
             state.runtime.bulk_turn().await;
         }
     }
+    input.meter.charge_keys(count.saturating_sub(1) as u64);
     if shared.is_cache {
         // One denied key fails the request, which then must not have pinned the others.
         each_key(state, request, &shared, &body, Pass::Check).await?;

@@ -1,5 +1,6 @@
 //! Prepares a transfer: validates the operation before any bytes move, and creates the server's queue pair.
 
+use crate::access::admit::{admit_to_bucket, admit_user};
 use crate::access::authorize::{authorize, hide_missing_key};
 use crate::access::object::{needs_screening, screen_read};
 use crate::errors::{Failure, code, no_effect};
@@ -7,7 +8,7 @@ use crate::message::encoding::hex;
 use crate::message::reply::{Content, Reply};
 use crate::metrics::kind::RequestKind;
 use crate::objects::Objects;
-use crate::rdma::negotiate::{NEEDS_TLS, OTHER_NETWORK, needs_tls};
+use crate::rdma::negotiate::{NEEDS_TLS, OTHER_NETWORK, RATE_LIMITED, needs_tls};
 use crate::rdma::queue_pairs::headers::{Preparation, token_of, unsupported};
 use crate::request::Request;
 use crate::request::encryption;
@@ -15,7 +16,7 @@ use crate::request::route::{Operation, route};
 use crate::state::ServerState;
 use crate::state::rdma_sessions::Session;
 use crate::state::settings::Settings;
-use crate::transport::stream::Client;
+use crate::transport::input::Input;
 use bytes::Bytes;
 use openlake_fabric::{Direction, NoQueuePair, PairAddress, PairRequest};
 use openlake_object::StoreError;
@@ -29,18 +30,24 @@ pub(crate) async fn prepare<O: Objects>(
     state: &ServerState<O>,
     settings: &Settings,
     request: &Request<'_>,
-    client: Client,
+    input: &Input,
 ) -> Result<Reply<O::Reader>, Failure> {
+    let client = input.client();
+    admit_user(state, &request.caller, input)?;
     let wanted = Preparation::read(&request.fields)?;
     let object = request.representing(wanted.method, &wanted.target, request.fields.clone())?;
-    let allowed = match authorize(state, &object, client).await {
-        Ok(()) => check(state, settings, &object, &wanted).await,
-        Err(failure) => Err(failure),
+    let allowed = async {
+        authorize(state, &object, client).await?;
+        admit_to_bucket(state, &object, input).await?;
+        check(state, settings, &object, &wanted).await
     };
-    let kind = match allowed {
+    let kind = match allowed.await {
         Ok(kind) => kind,
         Err(failure) => return Err(object.describe(hide_missing_key(state, &object, failure).await)),
     };
+    if object.is_paced.get() {
+        return Err(unsupported(RATE_LIMITED));
+    }
     // With RoCE v2 a GID is an IP address.
     if wanted.peer.is_some_and(|peer| !settings.allows_rdma_to(Some(peer.gid.into()))) {
         return Err(unsupported(OTHER_NETWORK));
@@ -91,6 +98,8 @@ pub(crate) async fn prepare<O: Objects>(
         pair,
     };
     sessions.add(id, session);
+    // The request that runs the transfer counts for both.
+    input.meter.forget();
     // The client sends its next request at once. It has as long as for a request's head.
     let timeout = Duration::from_millis(settings.tables.limits.head_timeout_ms.into());
     let runtime = state.runtime.clone();

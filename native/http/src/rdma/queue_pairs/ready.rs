@@ -1,5 +1,6 @@
 //! Runs a prepared transfer: connects the queue pairs and moves the bytes. The reply is sent when the client may reuse its memory.
 
+use crate::access::admit::attribute_transfer;
 use crate::access::authorize::{authorize, hide_missing_key};
 use crate::errors::{Failure, code};
 use crate::message::data_path::DataPath;
@@ -20,7 +21,6 @@ use crate::state::rdma_sessions::{Claim, Refusal, Session};
 use crate::state::settings::Settings;
 use crate::transport::input::Input;
 use crate::transport::sender::NamedObject;
-use crate::transport::stream::Client;
 use bytes::Bytes;
 use futures_util::future::{Either, select};
 use openlake_checksum::{Algorithm, Hasher};
@@ -70,7 +70,7 @@ pub(crate) async fn ready<O: Objects>(
         timeout: Duration::from_millis(settings.tables.limits.body_timeout_ms.into()),
     };
     let outcome = match kind {
-        RequestKind::GetObject => send(state, request, input.client(), client.memory, transfer).await,
+        RequestKind::GetObject => send(state, request, input, client.memory, transfer).await,
         _ => store(state, settings, request, input, transfer).await,
     };
     (kind, outcome)
@@ -80,11 +80,11 @@ pub(crate) async fn ready<O: Objects>(
 async fn send<O: Objects>(
     state: &ServerState<O>,
     request: &Request<'_>,
-    client: Client,
+    input: &Input,
     memory: Option<PairMemory>,
     transfer: Transfer,
 ) -> Result<Reply<O::Reader>, Failure> {
-    let name = "x-amz-rdma-mr-rkey";
+    let (client, name) = (input.client(), "x-amz-rdma-mr-rkey");
     let memory = memory.ok_or_else(|| Failure::argument(name, "", format!("{name} must name the memory for the object.")))?;
     let (offset, size, cookie) = (transfer.session.offset, transfer.session.size, transfer.session.cookie);
     let range = format!("bytes={offset}-{}", offset + size - 1);
@@ -97,6 +97,7 @@ async fn send<O: Objects>(
     authorize(state, &object, client.without_tls())
         .await
         .map_err(|failure| object.describe(failure))?;
+    attribute_transfer(state, &object, input).await;
     let mut content = match get_object_by(state, &object, None, (Purpose::Reply, client)).await {
         Ok(content) => content,
         Err(failure) => return Err(object.describe(hide_missing_key(state, &object, failure).await)),
@@ -139,6 +140,7 @@ async fn store<O: Objects>(
     authorize(state, &object, input.client().without_tls())
         .await
         .map_err(|failure| object.describe(failure))?;
+    attribute_transfer(state, &object, input).await;
     let (bytes, claim) = transfer.receive(input).await?;
     let limit = settings.tables.limits.object_bytes;
     let request = &object;

@@ -1,7 +1,9 @@
 //! Who gets memory, who waits for it, and who must give it back.
 
+use super::BodyKind::{Download, Upload};
 use super::*;
 use crate::body::lease::Revoked;
+use crate::requester::account::RequestAccount;
 use futures_util::FutureExt;
 use openlake_io::{SimOptions, SimWorld};
 use std::net::Ipv4Addr;
@@ -21,7 +23,7 @@ fn with_clients(test: impl AsyncFnOnce(Runtime, Rc<BodyBudget>) + 'static) {
 fn start_client(runtime: &Runtime, budget: &Rc<BodyBudget>, client: Client, bytes: usize) -> Rc<Cell<Option<u64>>> {
     let gone = Rc::new(Cell::new(None));
     let (told, runtime) = (gone.clone(), runtime.clone());
-    let mut hold = budget.try_admit(MIB).expect("there is room");
+    let mut hold = budget.try_admit(Upload, MIB).expect("there is room");
     let lease = hold.lease_to(client);
     runtime.clone().spawn(async move {
         let began = runtime.now();
@@ -49,7 +51,7 @@ fn a_slow_client_keeps_its_memory_until_others_need_it() {
         for (waits_ms, gone) in [(500..=500, [true, false, false]), (500..=1000, [true, true, false])] {
             let began = runtime.now();
             let hold = budget
-                .admit(&runtime, MIB, Duration::from_secs(5))
+                .admit(&runtime, Upload, MIB, Duration::from_secs(5))
                 .await
                 .expect("somebody makes room");
             let waited = runtime.now().since(began);
@@ -58,7 +60,7 @@ fn a_slow_client_keeps_its_memory_until_others_need_it() {
             holds.push(hold);
         }
         assert!(
-            budget.admit(&runtime, MIB, Duration::from_secs(5)).await.is_none(),
+            budget.admit(&runtime, Upload, MIB, Duration::from_secs(5)).await.is_none(),
             "the fast one goes on"
         );
     });
@@ -68,8 +70,8 @@ fn a_slow_client_keeps_its_memory_until_others_need_it() {
 fn every_client_has_a_fair_time_to_begin() {
     with_clients(async |runtime, budget| {
         let clients = [0; 3].map(|bytes| start_client(&runtime, &budget, Client::Sends, bytes));
-        assert!(budget.admit(&runtime, MIB, Duration::from_millis(900)).await.is_none());
-        assert!(budget.admit(&runtime, MIB, Duration::from_secs(2)).await.is_some());
+        assert!(budget.admit(&runtime, Upload, MIB, Duration::from_millis(900)).await.is_none());
+        assert!(budget.admit(&runtime, Upload, MIB, Duration::from_secs(2)).await.is_some());
         assert_eq!(clients.iter().filter(|client| client.get().is_some()).count(), 1, "one was enough");
     });
 }
@@ -80,13 +82,13 @@ fn a_reader_may_pause_for_a_minute_and_uploads_go_before_it() {
         let readers = [0; 2].map(|bytes| start_client(&runtime, &budget, Client::Reads, bytes));
         let upload = start_client(&runtime, &budget, Client::Sends, 100);
         runtime.sleep(Duration::from_secs(52)).await;
-        let hold = budget.admit(&runtime, MIB, Duration::from_secs(5)).await;
+        let hold = budget.admit(&runtime, Upload, MIB, Duration::from_secs(5)).await;
         assert!(hold.is_some() && upload.get().is_some());
         assert!(
-            budget.admit(&runtime, MIB, Duration::from_secs(5)).await.is_none(),
+            budget.admit(&runtime, Upload, MIB, Duration::from_secs(5)).await.is_none(),
             "both readers stay"
         );
-        let hold = budget.admit(&runtime, MIB, Duration::from_secs(5)).await;
+        let hold = budget.admit(&runtime, Upload, MIB, Duration::from_secs(5)).await;
         assert!(hold.is_some() && readers.iter().filter(|reader| reader.get().is_some()).count() == 1);
     });
 }
@@ -94,11 +96,11 @@ fn a_reader_may_pause_for_a_minute_and_uploads_go_before_it() {
 #[test]
 fn a_body_that_waits_for_the_server_is_not_slow() {
     with_clients(async |runtime, budget| {
-        let mut holds: Vec<Hold> = (0..3).map(|_| budget.try_admit(MIB).expect("there is room")).collect();
+        let mut holds: Vec<Hold> = (0..3).map(|_| budget.try_admit(Upload, MIB).expect("there is room")).collect();
         let lease = holds[0].lease_to(Client::Sends).upgrade().expect("the memory is held");
         assert_eq!(lease.while_it_lasts(&runtime, runtime.sleep(Duration::from_secs(1))).await, Ok(()));
         runtime.sleep(Duration::from_secs(60)).await;
-        assert!(budget.admit(&runtime, MIB, Duration::from_secs(5)).await.is_none());
+        assert!(budget.admit(&runtime, Upload, MIB, Duration::from_secs(5)).await.is_none());
         assert!(
             lease
                 .while_it_lasts(&runtime, async {})
@@ -122,43 +124,112 @@ fn what_is_dropped_can_be_taken_again() {
 #[test]
 fn little_is_read_ahead_however_much_memory_there_is() {
     let budget = BodyBudget::new(1 << 30);
-    let one = budget.take_ahead(AHEAD_BYTES - MIB);
-    assert!(one.is_some() && budget.take_ahead(2 * MIB).is_none());
+    let one = budget.take_ahead(User::NODE, AHEAD_BYTES - MIB);
+    assert!(one.is_some() && budget.take_ahead(User::NODE, 2 * MIB).is_none());
     assert!(budget.take(2 * MIB).is_some(), "what a client waits for is not read ahead");
     drop(one);
-    assert!(budget.take_ahead(AHEAD_BYTES).is_some());
+    assert!(budget.take_ahead(User::NODE, AHEAD_BYTES).is_some());
 }
 
 #[test]
 fn bodies_have_more_than_what_they_need_only_where_others_find_theirs() {
     let budget = BodyBudget::new(8 * MIB);
     let _spare = budget.take(4 * MIB).expect("a half");
-    let _needs = [MIB, MIB].map(|bytes| budget.try_admit(bytes).expect("up to three quarters"));
-    assert!(budget.try_admit(MIB).is_none());
-    assert!(budget.try_admit(SMALL_BYTES).is_some(), "the last quarter is for small ones");
+    let _needs = [MIB, MIB].map(|bytes| budget.try_admit(Upload, bytes).expect("up to three quarters"));
+    assert!(budget.try_admit(Upload, MIB).is_none());
+    assert!(
+        budget.try_admit(Upload, SMALL_BYTES).is_some(),
+        "the last quarter is for small ones"
+    );
 }
 
 #[test]
 fn readers_share_a_reserve_that_uploads_neither_take_nor_wait_for() {
     let budget = BodyBudget::new(32 * MIB);
-    let reader = budget.join_readers();
+    let reader = Reader::join(&budget, User::NODE);
     assert_eq!(reader.share_bytes(), 16 * MIB, "all that is spare");
-    let mut uploads: Vec<Hold> = std::iter::from_fn(|| budget.try_admit(2 * MIB)).collect();
-    let other = budget.join_readers();
+    let mut uploads: Vec<Hold> = std::iter::from_fn(|| budget.try_admit(Upload, 2 * MIB)).collect();
+    let other = Reader::join(&budget, User::NODE);
     assert_eq!((uploads.len(), other.share_bytes()), (12, 3 * MIB));
-    let spans = [3 * MIB, 3 * MIB, 1].map(|bytes| budget.take_span(bytes));
+    let spans = [3 * MIB, 3 * MIB, 1].map(|bytes| budget.take_span(User::NODE, bytes));
     assert_eq!(spans.each_ref().map(Option::is_some), [true, true, false]);
     uploads.pop();
-    let (upload, small) = (budget.try_admit(2 * MIB), budget.try_admit(SMALL_BYTES));
+    let (upload, small) = (budget.try_admit(Upload, 2 * MIB), budget.try_admit(Upload, SMALL_BYTES));
     assert!(upload.is_some() && small.is_some());
 }
 
 #[test]
 fn oversized_bodies_are_admitted_one_at_a_time_along_with_small_ones() {
     let budget = BodyBudget::new(MIB);
-    let _small = budget.try_admit(SMALL_BYTES).expect("there is room");
-    let one = budget.try_admit(10 * MIB);
-    assert!(one.is_some() && budget.try_admit(10 * MIB).is_none());
+    let _small = budget.try_admit(Upload, SMALL_BYTES).expect("there is room");
+    let one = budget.try_admit(Upload, 10 * MIB);
+    assert!(one.is_some() && budget.try_admit(Upload, 10 * MIB).is_none());
     drop(one);
-    assert!(budget.try_admit(10 * MIB).is_some());
+    assert!(budget.try_admit(Upload, 10 * MIB).is_some());
+}
+
+/// Runs `work` as a request of a user.
+async fn as_user<T>(name: &str, work: impl Future<Output = T>) -> T {
+    let account = RequestAccount::new(|| true);
+    account.user.set(User::named(name));
+    account.run(std::pin::pin!(work)).await
+}
+
+/// All bodies of this kind and size that a user gets without waiting.
+async fn fill(budget: &Rc<BodyBudget>, name: &str, kind: BodyKind, bytes: usize) -> Vec<Hold> {
+    as_user(name, async { std::iter::from_fn(|| budget.try_admit(kind, bytes)).collect() }).await
+}
+
+#[test]
+fn uploads_that_fill_the_memory_leave_room_for_downloads_and_for_other_users() {
+    with_clients(async |_, _| {
+        let budget = BodyBudget::new(64 * MIB);
+        let busy = fill(&budget, "busy", Upload, 2 * MIB).await;
+        let (other, third) = (
+            fill(&budget, "other", Upload, 2 * MIB).await,
+            fill(&budget, "third", Upload, 2 * MIB).await,
+        );
+        let downloads = fill(&budget, "busy", Download, MIB / 4).await;
+        assert_eq!([&busy, &other, &third, &downloads].map(Vec::len), [24, 3, 0, 24]);
+        assert!(budget.try_admit(Upload, SMALL_BYTES).is_some());
+        drop((other, downloads));
+        assert!(fill(&budget, "busy", Upload, 2 * MIB).await.is_empty(), "the reserve stays");
+        drop(busy);
+        assert_eq!((budget.left.get(), budget.borrowed.get()), (64 * MIB, 0));
+    });
+}
+
+#[test]
+fn users_get_the_same_memory_however_many_connections_they_have() {
+    with_clients(async |runtime, _| {
+        let (budget, end) = (BodyBudget::new(8 * MIB), runtime.now().after(Duration::from_secs(60)));
+        let (runtime, budget) = (&runtime, &budget);
+        let uploads_of = async |name: &str, connections: u64| {
+            let connection = async |number: u64| {
+                let mut uploads = 0_u32;
+                while runtime.now() < end {
+                    let hold = as_user(name, budget.admit(runtime, Upload, MIB, Duration::from_secs(60))).await;
+                    runtime.sleep(Duration::from_millis(100 + number % 4)).await;
+                    uploads += u32::from(hold.is_some());
+                }
+                uploads
+            };
+            futures_util::future::join_all((0..connections).map(connection))
+                .await
+                .iter()
+                .sum::<u32>()
+        };
+        let (busy, other) = futures_util::join!(uploads_of("busy", 64), uploads_of("other", 4));
+        assert!(3 * other >= busy + other && 3 * busy >= busy + other, "{busy} and {other}");
+    });
+}
+
+#[test]
+fn many_readers_of_one_user_leave_spans_to_another() {
+    let (budget, [busy, other]) = (BodyBudget::new(32 * MIB), ["busy", "other"].map(User::named));
+    let crowd: Vec<Reader> = (0..63).map(|_| Reader::join(&budget, busy)).collect();
+    let reader = Reader::join(&budget, other);
+    let spans: Vec<Hold> = std::iter::from_fn(|| budget.take_span(busy, MIB)).collect();
+    assert_eq!((spans.len(), reader.share_bytes()), (13, 8 * MIB));
+    assert!(crowd[0].share_bytes() < MIB && budget.take_span(other, 3 * MIB).is_some());
 }

@@ -3,7 +3,7 @@
 use crate::admission::Intent;
 use crate::body::byte_span::ByteSpan;
 use crate::body::encryption::Opening;
-use crate::body::memory::Hold;
+use crate::body::memory::{BodyKind, Hold};
 use crate::commit::condition::Condition;
 use crate::link::coordination::context::Link;
 use crate::link::coordination::job::Task;
@@ -92,7 +92,7 @@ async fn check_parts(link: &Link, key: &Bytes, stub: &Head, id: &UploadId<'_>, s
         return Ok(());
     };
     let metadata = link.open_upload(key, stub, id).await?;
-    let place = link.coordinator().admit(MIN_READER_BYTES).await?;
+    let place = link.coordinator().admit(BodyKind::Download, MIN_READER_BYTES).await?;
     let mut body = open_parts(link, (key, stub), (stored, &metadata), 0..stub.size, place).await?;
     while let Some(bytes) = body.next().await.transpose()? {
         link.coordinator().runtime.bulk_turn().await;

@@ -1,7 +1,7 @@
 //! A client's read of a linked bucket: from the drives, from parts as they are fetched, or straight from the remote.
 
 use crate::admission::Intent;
-use crate::body::memory::Hold;
+use crate::body::memory::{BodyKind, Hold};
 use crate::error::{Pending, StoreError};
 use crate::link::coordination::context::{Context, Link};
 use crate::link::coordination::faults::{blamed, refuse_if_damaged};
@@ -159,7 +159,7 @@ impl Reader {
         let store = &self.context.store;
         let operation = store.operation(self.bucket, &self.key, Intent::Read).await?;
         let needed = MIN_READER_BYTES + needed_to_store(&operation, encrypted_length(self.end - first));
-        self.memory = Some(store.coordinator.admit(needed).await?);
+        self.memory = Some(store.coordinator.admit(BodyKind::Download, needed).await?);
         Ok(ObjectBody::empty())
     }
 
@@ -226,7 +226,7 @@ impl Reader {
 
     async fn admit(&self, length: u64) -> Result<Hold, StoreError> {
         let bytes = if self.memory.is_some() { 0 } else { length.min(MIN_READER_BYTES) };
-        self.context.store.coordinator.admit(bytes).await
+        self.context.store.coordinator.admit(BodyKind::Download, bytes).await
     }
 
     /// `Superseded`: the key has another record, as it has after the fetch of a small object.

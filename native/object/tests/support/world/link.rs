@@ -6,7 +6,7 @@ use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
 use openlake_drive::{Answer, Ballot, Request, Route};
 use openlake_object::{Slots, TouchedListener};
-use openlake_peer::{CallError, ClusterLayout, Fence, Grant, NodeAnswer, NodeRequest, SlotId, Urgency};
+use openlake_peer::{CallError, ClusterLayout, Fence, Grant, NodeAnswer, NodeRequest, SlotId, Urgency, User};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -86,9 +86,9 @@ impl Slots for NodeSlots {
             }
         });
     }
-    fn request_grant(&self, slot: SlotId, urgency: Urgency, bytes: u64) -> Option<LocalBoxFuture<'static, Grant>> {
+    fn request_grant(&self, user: User, slot: SlotId, urgency: Urgency, bytes: u64) -> Option<LocalBoxFuture<'static, Grant>> {
         let port = self.world.port.borrow().clone().filter(|_| bytes > 64 << 10)?;
-        Some(async move { port.request_grant(slot.slot.into(), urgency, bytes).await }.boxed_local())
+        Some(async move { port.request_grant_for(user, slot.slot.into(), urgency, bytes).await }.boxed_local())
     }
     fn is_reachable(&self, slot: SlotId) -> bool {
         !(self.world.links_report_down.get() && self.world.is_down(slot))

@@ -1,0 +1,65 @@
+//! Charges a request to its user and its bucket, and refuses it beyond their rate limits.
+//!
+//! A user is charged only after its signature is verified, and a bucket only after authorization. Otherwise anybody could use up their
+//! limits, or make their names appear.
+
+use crate::errors::Failure;
+use crate::load::meter::Direction;
+use crate::load::subject::Subject;
+use crate::objects::Objects;
+use crate::request::Request;
+use crate::request::caller::Caller;
+use crate::request::route::Operation;
+use crate::state::ServerState;
+use crate::transport::input::Input;
+use std::rc::Rc;
+
+/// Lets the request wait in its user's turn from now on.
+pub(crate) fn note_user(caller: &Caller, input: &Input) {
+    input.account.user.set(caller.user());
+}
+
+/// The same for an S3 request, which also counts for its user.
+pub(crate) fn admit_user<O>(state: &ServerState<O>, caller: &Caller, input: &Input) -> Result<(), Failure> {
+    note_user(caller, input);
+    input.meter.admit_user(user_of(state, caller), caller.is_owner())
+}
+
+/// Call it after [`admit_user`], once the request is authorized. A bucket that does not exist counts nothing.
+pub(crate) async fn admit_to_bucket<O: Objects>(state: &ServerState<O>, request: &Request<'_>, input: &Input) -> Result<(), Failure> {
+    let Some(bucket) = bucket_of(state, request).await else {
+        return Ok(());
+    };
+    input.meter.admit_bucket(bucket, direction_of(request.operation))?;
+    request.is_paced.set(input.meter.limits_bytes());
+    Ok(())
+}
+
+/// Counts an authorized transfer that an earlier request has prepared.
+pub(crate) async fn attribute_transfer<O: Objects>(state: &ServerState<O>, request: &Request<'_>, input: &Input) {
+    if let Some(direction) = direction_of(request.operation) {
+        let bucket = bucket_of(state, request).await;
+        input.meter.attribute(user_of(state, &request.caller), bucket, direction);
+    }
+}
+
+fn user_of<O>(state: &ServerState<O>, caller: &Caller) -> Rc<Subject> {
+    match caller {
+        Caller::Owner => state.subjects.root.clone(),
+        Caller::Signer(signer) => state.subjects.of_signer(&signer.who),
+        Caller::Anonymous => state.subjects.anonymous.clone(),
+    }
+}
+
+async fn bucket_of<O: Objects>(state: &ServerState<O>, request: &Request<'_>) -> Option<Rc<Subject>> {
+    let (name, view) = (request.address.bucket.as_ref()?, request.authorized_view()?);
+    Some(state.subjects.of_bucket(&state.objects, name, view).await)
+}
+
+fn direction_of(operation: Operation) -> Option<Direction> {
+    match operation {
+        Operation::GetObject { .. } | Operation::GetObjects => Some(Direction::Read),
+        Operation::PutObject | Operation::UploadPart { .. } => Some(Direction::Write),
+        _ => None,
+    }
+}

@@ -1,0 +1,131 @@
+//! The rate limit of one user or bucket on this node. All cores share it.
+
+use crate::token_bucket::{Demand, Share, TokenBucket};
+use openlake_io::Instant;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+/// A reservation is checked at least this often, because the node's share may change.
+const LONGEST_WAIT_SECONDS: f64 = 0.25;
+const SHORTEST_WAIT_SECONDS: f64 = 0.001;
+
+/// What a limit counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Unit {
+    Requests,
+    Bytes,
+}
+
+/// The limits of a user or a bucket for the whole cluster.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct RateLimit {
+    pub requests_per_second: Option<u64>,
+    pub bytes_per_second: Option<u64>,
+}
+
+impl RateLimit {
+    /// Reads the lines `requests-per-second N` and `bytes-per-second N`. `value_of` finds a line by its keyword.
+    pub fn read<'text>(value_of: impl Fn(&str) -> Option<&'text str>) -> RateLimit {
+        let number = |keyword| value_of(keyword)?.parse().ok().filter(|number| *number > 0);
+        RateLimit {
+            requests_per_second: number("requests-per-second"),
+            bytes_per_second: number("bytes-per-second"),
+        }
+    }
+
+    pub fn per_second(self, unit: Unit) -> Option<u64> {
+        match unit {
+            Unit::Requests => self.requests_per_second,
+            Unit::Bytes => self.bytes_per_second,
+        }
+    }
+}
+
+/// A token bucket for each [`Unit`].
+pub struct Limiter([Mutex<TokenBucket>; 2]);
+
+impl Limiter {
+    pub fn new(share: Share) -> Arc<Limiter> {
+        Arc::new(Limiter([(); 2].map(|()| Mutex::new(TokenBucket::unlimited(share)))))
+    }
+
+    pub fn limit(&self) -> RateLimit {
+        RateLimit {
+            requests_per_second: self.tokens(Unit::Requests).limit_per_second(),
+            bytes_per_second: self.tokens(Unit::Bytes).limit_per_second(),
+        }
+    }
+
+    pub fn set_limit(&self, limit: RateLimit, now: Instant) {
+        for unit in [Unit::Requests, Unit::Bytes] {
+            self.tokens(unit).set_limit(limit.per_second(unit), now);
+        }
+    }
+
+    pub fn set_share(&self, unit: Unit, share: Share, now: Instant) {
+        self.tokens(unit).set_share(share, now);
+    }
+
+    /// Admits a request if it is within the limit.
+    pub fn admit_request(&self, now: Instant) -> bool {
+        self.tokens(Unit::Requests).try_take(now)
+    }
+
+    /// An admitted request was refused by another limit.
+    pub fn refund_request(&self) {
+        self.tokens(Unit::Requests).put_back();
+    }
+
+    /// Counts requests that cannot be refused or delayed any more. Later ones are refused instead.
+    pub fn charge_requests(&self, count: u64, now: Instant) {
+        self.tokens(Unit::Requests).charge(count, now);
+    }
+
+    /// Whether so many bytes wait that a further transfer would stand still for long.
+    pub fn has_byte_backlog(&self, now: Instant) -> bool {
+        self.tokens(Unit::Bytes).has_backlog(now)
+    }
+
+    pub fn reserve(self: &Arc<Self>, unit: Unit, amount: u64, now: Instant) -> Reservation {
+        Reservation {
+            position: self.tokens(unit).reserve(amount, now),
+            limiter: self.clone(),
+            unit,
+            amount,
+            is_due: false,
+        }
+    }
+
+    /// The demand since the last call, if there was any.
+    pub fn take_demand(&self, unit: Unit) -> Option<Demand> {
+        self.tokens(unit).take_demand()
+    }
+
+    fn tokens(&self, unit: Unit) -> MutexGuard<'_, TokenBucket> {
+        self.0[unit as usize].lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Tokens that become due in FIFO order. If it is dropped before that, they are returned.
+pub struct Reservation {
+    limiter: Arc<Limiter>,
+    unit: Unit,
+    amount: u64,
+    position: f64,
+    is_due: bool,
+}
+
+impl Reservation {
+    /// How long to wait before asking again. `None`: the tokens are due.
+    pub fn delay(&mut self, now: Instant) -> Option<Duration> {
+        let seconds = self.limiter.tokens(self.unit).seconds_until(self.position, now);
+        self.is_due = seconds == 0.0;
+        (!self.is_due).then(|| Duration::from_secs_f64(seconds.clamp(SHORTEST_WAIT_SECONDS, LONGEST_WAIT_SECONDS)))
+    }
+}
+
+impl Drop for Reservation {
+    fn drop(&mut self) {
+        self.limiter.tokens(self.unit).settle(self.amount, self.is_due);
+    }
+}
