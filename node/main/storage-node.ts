@@ -171,8 +171,8 @@ export class StorageNode {
       [this.#config, this.#good, this.#configState] = [config, certificates, configState];
       this.refuse(messageOf(error));
     }
-    const [engine, network] = [this.#engine, this.#network];
-    this.#watch = await watchStatus(engine, this.#config, { log, network, onStatus: (status) => this.#overview.sample(status) });
+    const [engine, network, shares] = [this.#engine, this.#network, this.#ports.shares];
+    this.#watch = await watchStatus(engine, this.#config, { log, network, shares, onStatus: (status) => this.#overview.sample(status) });
     await this.#layout.awaitAgreement(this.#engine);
     if (this.#isEnding()) return;
     this.#phase = 'joining';

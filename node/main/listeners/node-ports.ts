@@ -9,6 +9,7 @@ import { GeneratorService } from '../../generator/service.ts';
 import { addIamRoutes, type IamAdmin } from '../../iam/admin-routes.ts';
 import { findNamed, type Provider } from '../../identity/identities.ts';
 import type { Overview } from '../../overview/overview.ts';
+import { ShareService } from '../../shares/service.ts';
 import { messageOf } from '../../text/message-of.ts';
 import type { Log } from '../log.ts';
 import { ConsoleListener } from './console-listener.ts';
@@ -18,6 +19,7 @@ import { checkPortIsFree } from './ports.ts';
 type Options = { readonly iam: IamAdmin; readonly overview: Overview; readonly loopback: boolean; readonly log: Log };
 
 export class NodePorts {
+  readonly shares: ShareService;
   readonly #state: NodeState;
   readonly #options: Options;
   readonly #console: ConsoleListener;
@@ -28,6 +30,7 @@ export class NodePorts {
   constructor(state: NodeState, options: Options) {
     this.#state = state;
     this.#options = options;
+    this.shares = new ShareService(state, options.log);
     this.#generator = new GeneratorService(state, options.log);
     this.#console = new ConsoleListener({ ...state, provider: (issuer) => this.#provider(issuer) }, options);
   }
@@ -39,6 +42,7 @@ export class NodePorts {
     this.#admin = await createAdminServer(this.#state, (server) => addIamRoutes(server, iam));
     overview.addRoute(this.#admin);
     await this.#generator.addRoutes(this.#admin);
+    await this.shares.addRoute(this.#admin);
     const admin = splitEndpoint(listen.admin);
     await this.#admin.listen({ host: admin?.address ?? '', port: admin?.port ?? 0 }).catch((error: unknown) => {
       throw new Error(`Cannot serve the admin API on ${listen.admin}: ${messageOf(error)}`);
@@ -59,6 +63,7 @@ export class NodePorts {
   async close(): Promise<void> {
     this.#console.close();
     this.#options.overview.close();
+    this.shares.close();
     this.#adminLoopback?.close();
     await this.#generator.close();
     await this.#admin?.close();

@@ -5,6 +5,7 @@ import { describeShortage } from '../../config/memory-need.ts';
 import type { NodeConfig } from '../../config/schema.ts';
 import { every } from '../../engine/clock.ts';
 import type { Engine } from '../../engine/engine.ts';
+import type { ShareService } from '../../shares/service.ts';
 import type { Log } from '../log.ts';
 import type { StorageNetwork } from '../storage-network/storage-network.ts';
 import { cpuWatch } from './cpu-watch.ts';
@@ -17,14 +18,18 @@ const LOOK_EVERY_MS = 2_000;
 type Watchers = {
   readonly log: Log;
   readonly network: StorageNetwork;
+  /** It goes on after the watch has ended, because a node that drains still serves. */
+  readonly shares: ShareService;
   readonly onStatus: (status: Awaited<ReturnType<Engine['status']>>) => void;
 };
 
 /** Watches until the result is disposed. `onStatus` gets every status that is read. */
-export async function watchStatus(engine: Engine, config: NodeConfig, { log, network, onStatus }: Watchers): Promise<Disposable> {
+export async function watchStatus(engine: Engine, config: NodeConfig, { log, network, shares, onStatus }: Watchers): Promise<Disposable> {
   const first = await engine.status();
   await network.update(engine, first.peers);
   onStatus(first);
+  shares.seePeers(first.peers);
+  shares.start(engine);
   const { engineKind, engineReason: reason, cores, boot, drives } = first;
   log.info('data plane runs', { engine: engineKind, reason, cores, processors: availableParallelism(), boot });
   const shortage = shortageOf(config, first);
@@ -41,6 +46,7 @@ export async function watchStatus(engine: Engine, config: NodeConfig, { log, net
     watchRdma(now.rdma);
     watchSlow(now.slowMembers ?? []);
     onStatus(now);
+    shares.seePeers(now.peers);
     await network.update(engine, now.peers);
   };
   // An engine that is ending answers nothing any more.
