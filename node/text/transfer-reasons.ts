@@ -35,6 +35,7 @@ export const FLOWS: Readonly<Record<string, Flow>> = {
         'a policy requires TLS, and RDMA is not encrypted',
         'if their data may travel unencrypted, exempt the jobs from its `aws:SecureTransport` condition',
       ),
+      rate_limited: setting('a user or bucket has a byte limit, under which nodes relay its data', 'remove the limit if it is not needed'),
       network_not_allowed: fault('clients are outside the allowed RDMA networks', 'add their network to {network.rdmaClientNetworks}'),
       unsupported_token: fault('the nodes do not support the RDMA transport of the clients', CHECK_CLIENT),
       unreachable: fault('the nodes cannot reach the clients by RDMA', CHECK_CLIENT),

@@ -317,9 +317,9 @@ groups:
         expr: |
           (
             sum by (namespace, openlake_cluster, flow) (rate(openlake_transfer_bytes_total{reason!="",
-              reason!~"not_requested|rdma_off|tls_required|small_object|encrypted_object|small_message|links_off"}[30m])) > 1048576
+              reason!~"not_requested|rdma_off|tls_required|rate_limited|small_object|encrypted_object|small_message|links_off"}[30m])) > 1048576
           ) / sum by (namespace, openlake_cluster, flow) (rate(openlake_transfer_bytes_total{path!="direct",
-              reason!~"not_requested|rdma_off|tls_required|small_object|encrypted_object|small_message|links_off"}[30m])) > 0.5
+              reason!~"not_requested|rdma_off|tls_required|rate_limited|small_object|encrypted_object|small_message|links_off"}[30m])) > 0.5
             and on (namespace, openlake_cluster)
               max_over_time(count by (namespace, openlake_cluster) (openlake_rdma_endpoints{provider=~"verbs.*"})[7d:5m])
         for: 15m

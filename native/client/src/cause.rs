@@ -32,7 +32,7 @@ pub(crate) fn explain(session: &Session, call: &Call<'_>, location: Location<'_>
 }
 
 fn repeat_as(session: &Session, call: &Call<'_>, mut request: Request<'_>, error: Error) -> Error {
-    if error.status == 0 {
+    if error.status == 0 || error.is_rate_limited {
         return error;
     }
     // The HEAD has used up the retries.

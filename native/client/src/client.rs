@@ -297,6 +297,7 @@ impl Client {
             unverified_bytes: counters.unverified_bytes.get(),
             requests: counters.requests.get(),
             retries: counters.retries.get(),
+            refusals: counters.refusals.get(),
             connections: counters.connections.get(),
             nodes: self.session.nodes.stats(),
         }

@@ -146,6 +146,8 @@ pub struct Config {
     /// The longest time without progress on a connection.
     pub timeout: Duration,
     pub max_attempts: u32,
+    /// Otherwise a request that a rate limit refuses or stalls fails at once.
+    pub waits_for_rate_limits: bool,
 }
 
 impl Config {
@@ -205,6 +207,7 @@ mod tests {
                 max_connections: None,
                 timeout: Duration::ZERO,
                 max_attempts: 1,
+                waits_for_rate_limits: true,
             };
             config.server_of(bucket, region).0.host()
         };

@@ -19,6 +19,8 @@ const CIPHERTEXT_BYTES: usize = 128 << 10;
 /// Allows for two lost SYN packets.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(3500);
 const MAX_HEAD_BYTES: usize = 64 << 10;
+/// Under the lowest byte limit, socket buffers take many minutes to drain. Behind a load balancer, a live node may vouch for a dead one.
+const MAX_EXCUSED: Duration = Duration::from_secs(3600);
 /// Load balancers and NAT gateways silently drop connections that are idle for long.
 pub(crate) const MAX_IDLE: Duration = Duration::from_secs(30);
 
@@ -27,6 +29,9 @@ pub(crate) type Watch<'a> = &'a dyn Fn(Duration) -> Result<()>;
 
 pub(crate) const UNWATCHED: Watch<'static> = &|_| Ok(());
 
+/// Runs when half of the timeout is left, and may take that long. `true` starts the timeout again.
+pub(crate) type Excuse<'a> = &'a dyn Fn(Wait<'_>) -> Result<bool>;
+
 /// When to stop waiting for the server.
 #[derive(Clone, Copy)]
 pub(crate) struct Wait<'a> {
@@ -34,17 +39,23 @@ pub(crate) struct Wait<'a> {
     /// The longest time without progress.
     pub(crate) timeout: Duration,
     pub(crate) watch: Watch<'a>,
+    pub(crate) excuse: Option<Excuse<'a>>,
 }
 
 impl<'a> Wait<'a> {
     pub(crate) fn new(call: &'a Call<'a>, timeout: Duration) -> Wait<'a> {
-        let watch = UNWATCHED;
-        Wait { call, timeout, watch }
+        Wait {
+            call,
+            timeout,
+            watch: UNWATCHED,
+            excuse: None,
+        }
     }
 
     /// Repeats `step` while it would block.
     fn until<T>(self, mut step: impl FnMut() -> io::Result<T>) -> Result<T> {
         let (mut blocked_at, mut silence) = (None, Duration::ZERO);
+        let (mut allowed, mut excuse) = (self.timeout, self.excuse);
         loop {
             self.call.check()?;
             (self.watch)(silence)?;
@@ -53,12 +64,13 @@ impl<'a> Wait<'a> {
                 Err(error) if matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::Interrupted) => {
                     let now = blocking::now();
                     silence = now.since(*blocked_at.get_or_insert(now));
-                    if silence >= self.timeout {
-                        return Err(Error::new(
-                            Kind::TimedOut,
-                            "Timeout",
-                            format!("no progress within {:.1?}", self.timeout),
-                        ));
+                    if let Some(ask) = excuse.filter(|_| silence + self.timeout / 2 >= allowed) {
+                        match silence < MAX_EXCUSED && ask(Wait::new(self.call, self.timeout / 2))? {
+                            true => allowed = silence + self.timeout,
+                            false => excuse = None,
+                        }
+                    } else if silence >= allowed {
+                        return Err(Error::new(Kind::TimedOut, "Timeout", format!("no progress within {allowed:.1?}")));
                     }
                 }
                 Err(error) if blocking::is_local_shortage(&error) => return Err(Error::shortage(error.to_string())),

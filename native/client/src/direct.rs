@@ -141,7 +141,7 @@ pub(crate) fn with_fallback<T>(
     mut attempt: impl FnMut(bool) -> Result<T>,
 ) -> Result<T> {
     let is_suspect = |error: &Error| match direction {
-        Direction::Write => error.kind != Kind::Cancelled,
+        Direction::Write => error.kind != Kind::Cancelled && !error.is_rate_limited,
         // Only a header sets it apart from an ordinary read, and it has had its retries.
         Direction::Read => {
             error.kind == Kind::Declined || error.is_malformed() || error.kind == Kind::Other && !matches!(error.status, 0 | 416)
@@ -175,7 +175,7 @@ pub(crate) fn piece_bytes(session: &Session, total_bytes: u64, is_on_host: bool)
 pub(crate) fn note_relayed(session: &Session) {
     note_unavailable(
         session,
-        "a node relayed the bytes, as it does with encryption, drives that are down, and uploads to a cache",
+        "a node relayed the bytes, as it does with encryption, byte limits, drives that are down, and uploads to a cache",
     );
 }
 

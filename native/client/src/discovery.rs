@@ -87,6 +87,7 @@ fn discover(session: &Session, call: &Call<'_>) -> Result<Features> {
     let (description, is_guess) = match describe(session, call) {
         Ok(description) => (description, false),
         Err(error) if was_openlake || error.is_node_failure() || error.is_shortage() || error.kind == Kind::Cancelled => return Err(error),
+        Err(error) if error.is_rate_limited => return Err(error),
         // Neither says what the server is, and this transport cannot go on as with another store.
         Err(error) if needs_cluster && matches!(error.kind, Kind::Denied | Kind::Transient) => return Err(error),
         Err(error) => (Value::Null, error.kind == Kind::Transient),

@@ -176,7 +176,7 @@ fn download_as_batch(
         batch::verify(response, &crc)?;
         session
             .counters
-            .received_over_http(length, true, reception.why_relayed(session, length));
+            .received_over_http(length, true, response.why_relayed(reception.why_relayed(session, length)));
         let crc64 = crc.finish();
         Ok(Some(Received::Bytes(Downloaded { info, length, crc64 })))
     });
@@ -284,9 +284,10 @@ impl<'a, 'memory> Reception<'a, 'memory> {
         if response.head.status == 206 || length == info.size {
             response.expect_end()?;
         }
+        let reason = response.why_relayed(self.why_relayed(session, length));
         session
             .counters
-            .received_over_http(length, verifier.finish()? || source.is_combined, self.why_relayed(session, length));
+            .received_over_http(length, verifier.finish()? || source.is_combined, reason);
         let crc64 = crc.finish();
         Ok(Received::Bytes(Downloaded { info, length, crc64 }))
     }

@@ -51,6 +51,8 @@ pub struct Error {
     pub(crate) region: Option<String>,
     /// Why a node has declined the RDMA token of an upload.
     pub(crate) decline: Option<Decline>,
+    /// A rate limit has refused or delayed the request. No node is at fault.
+    pub(crate) is_rate_limited: bool,
 }
 
 impl From<Malformed> for Error {
@@ -70,6 +72,7 @@ impl Error {
             open_upload: None,
             region: None,
             decline: None,
+            is_rate_limited: false,
         }
     }
 
@@ -101,6 +104,13 @@ impl Error {
     /// The wait for 100 Continue has timed out. A proxy may be waiting for the body, so it is not the node's failure.
     pub(crate) fn no_continue(timeout: &Error) -> Error {
         Error::new(Kind::Other, "NoContinue", format!("no 100 Continue: {}", timeout.message))
+    }
+
+    pub(crate) fn rate_limited(message: impl Into<String>) -> Error {
+        Error {
+            is_rate_limited: true,
+            ..Error::new(Kind::Transient, "SlowDown", message)
+        }
     }
 
     pub(crate) fn route_lost() -> Error {

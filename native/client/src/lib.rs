@@ -13,6 +13,7 @@
 //!       discovery, batch, rdma   OpenLake's other extensions to S3
 //!       cause                    finds the error that a failed HEAD stands for
 //!         session                signs a request, selects a node, and retries
+//!           rate_limit           tells a paced body from a node that hangs
 //!           nodes, holders       health and idle connections of nodes, and of drives
 //!           exchange             a request, and the interim responses to it
 //!           response, body       HTTP framing
@@ -47,6 +48,7 @@ mod nodes;
 mod object;
 mod pieces;
 mod pool;
+mod rate_limit;
 mod rdma;
 mod read;
 mod request;

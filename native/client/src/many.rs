@@ -162,7 +162,7 @@ fn read_batch<A: Allocator>(
         }
         session
             .counters
-            .received_over_http(length, true, direct::why_read_was_relayed(session, length));
+            .received_over_http(length, true, response.why_relayed(direct::why_read_was_relayed(session, length)));
         if staging.used_bytes >= STAGING_BYTES {
             staging.flush(allocator, entries)?;
         }

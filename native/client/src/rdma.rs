@@ -12,7 +12,7 @@ use crate::request::Request;
 use crate::response::Response;
 use crate::session::Session;
 use crate::stats::{Reason, reason};
-use crate::transports::{lease, needs_trust, no_device, unavailable, wants_rdma};
+use crate::transports::{is_by_policy, lease, needs_trust, no_device, unavailable, wants_rdma};
 use openlake_arena::{Buffer, DECLINES_TO_SUSPEND, Decline, Gpu, IF_TRUSTED_HEADER, Need, Obstacle, Rail, SlotLease, Witness};
 use openlake_checksum::Crc64;
 use openlake_codec::Head;
@@ -68,7 +68,8 @@ fn on_rail<T>(session: &Arc<Session>, call: &Call<'_>, request: &Request<'_>, ne
     *lock(&transports.unavailable) = result.as_ref().err().cloned();
     match result {
         Ok(value) => Ok(Outcome::Moved(value)),
-        Err(obstacle) if transport == Transport::Auto => Ok(Outcome::Fallback(obstacle.reason)),
+        // A limit slows a job down, and must not end it.
+        Err(obstacle) if transport == Transport::Auto || obstacle.reason == reason::RATE_LIMITED => Ok(Outcome::Fallback(obstacle.reason)),
         Err(obstacle) => Err(unavailable(transport, &obstacle.message)),
     }
 }
@@ -88,7 +89,7 @@ fn on_any_rail<T>(session: &Session, call: &Call<'_>, request: &Request<'_>, nee
         // An explicit transport has no alternative, so it asks again.
         let foreseen = |target: &Target| {
             let obstacle = session.transports.policy_against(access).or_else(|| avoidance(target));
-            obstacle.filter(|_| is_auto)
+            obstacle.filter(|obstacle| is_auto || obstacle.reason == reason::RATE_LIMITED)
         };
         let is_avoided = |target: &Target| avoidance(target).is_some();
         let attempted = session.retry_avoiding(call, request, &is_avoided, &mut |wait, target| {
@@ -111,7 +112,7 @@ fn on_any_rail<T>(session: &Session, call: &Call<'_>, request: &Request<'_>, nee
             }
         })?;
         let is_final = |obstacle: &Obstacle| match Decline::parse(obstacle.reason) {
-            Some(decline) => is_auto || decline == Decline::TlsRequired,
+            Some(decline) => is_auto || is_by_policy(decline),
             None => false,
         };
         match attempted {
@@ -147,7 +148,7 @@ fn exchange(
         let message = format!("a node declined the transfer: {detail}");
         let obstacle = Obstacle { reason, message };
         session.transports.note_policy((request.bucket, request.method), &obstacle);
-        if !lease.is_closed() {
+        if !lease.is_closed() && decline != Some(Decline::RateLimited) {
             lease.report_decline(witness, &obstacle);
         }
         obstacle
@@ -155,8 +156,8 @@ fn exchange(
     let mut has_responded = false;
     let is_wanted = |_: u64| wait.call.check().is_ok() && !lease.is_closed();
     let call = Call::new(Some(&is_wanted));
-    let (call, watch) = (&call, wait.watch);
-    let result = session.send_once(Wait { call, timeout, watch }, target, &request, &mut |response| {
+    let call = &call;
+    let result = session.send_once(Wait { call, timeout, ..wait }, target, &request, &mut |response| {
         has_responded = true;
         if response.head.has("x-amz-rdma-reply", &response.head.status.to_string()) {
             return Ok(Ok(response.head.clone()));

@@ -159,7 +159,7 @@ fn read_small<A: Allocator>(session: &Session, call: &Call<'_>, response: &mut R
     }
     session
         .counters
-        .received_over_http(size, verified?, direct::why_read_was_relayed(session, size));
+        .received_over_http(size, verified?, response.why_relayed(direct::why_read_was_relayed(session, size)));
     Ok(Whole::Small(buffer))
 }
 
@@ -182,7 +182,7 @@ fn read_unsized<A: Allocator>(session: &Session, response: &mut Response<'_>, al
     }
     session
         .counters
-        .received_over_http(size, true, direct::why_read_was_relayed(session, size));
+        .received_over_http(size, true, response.why_relayed(direct::why_read_was_relayed(session, size)));
     Ok(Whole::Small(buffer))
 }
 

@@ -146,6 +146,21 @@ impl<'a> Request<'a> {
         self.header(INVOCATION_HEADER, id)
     }
 
+    /// A request that the same limits apply to and that needs the same permission, but that fails without moving any bytes.
+    pub(crate) fn without_effect(&self) -> Option<Request<'a>> {
+        let twin = Request {
+            key: self.key,
+            ..Request::for_bucket(self.method, self.bucket)
+        };
+        match self.method {
+            "PUT" if self.body_sha256.is_none() && self.body_length() > 0 => Some(twin.query("partNumber", "1").query("uploadId", "none")),
+            "GET" if !self.key.is_empty() => Some(twin.header("if-match", "\"none\"")),
+            // An entry without a key.
+            "POST" if self.query.text() == "batch=" => Some(twin.query("batch", "").document("?")),
+            _ => None,
+        }
+    }
+
     fn has_header(&self, name: &str) -> bool {
         self.headers.iter().any(|(other, _)| *other == name)
     }

@@ -3,6 +3,7 @@
 use crate::body::Body;
 use crate::connection::{Connection, Wait};
 use crate::error::{Error, Result};
+use crate::stats::{Reason, reason};
 use crate::xml;
 use openlake_arena::{DECLINED_HEADER, Decline};
 use openlake_codec::Head;
@@ -11,6 +12,8 @@ use std::time::Duration;
 /// Received bytes are checksummed in slices that are still in the CPU's cache.
 const SLICE_BYTES: usize = 256 << 10;
 const MAX_DOCUMENT_BYTES: usize = 16 << 20;
+/// Names the rate limit that has refused a request, or that may pace its body.
+const RATE_LIMIT_HEADER: &str = "x-openlake-rate-limit";
 /// 100 Continue may never come through a proxy, so a long timeout does not apply to it.
 pub(crate) const MAX_CONTINUE_WAIT: Duration = Duration::from_secs(10);
 
@@ -133,11 +136,35 @@ impl<'a> Response<'a> {
         self.head.get(DECLINED_HEADER).and_then(Decline::parse)
     }
 
+    pub(crate) fn rate_limit(&self) -> Option<&str> {
+        self.head.get(RATE_LIMIT_HEADER)
+    }
+
+    /// Why the bytes went through one node. A byte limit rules out every faster path, so no other reason matters.
+    pub(crate) fn why_relayed(&self, otherwise: Reason) -> Reason {
+        let is_by_design = [reason::NOT_REQUESTED, reason::SMALL_TRANSFER].contains(&otherwise);
+        match self.rate_limit() {
+            Some(limit) if limit.ends_with("-bytes") && !is_by_design => reason::RATE_LIMITED,
+            _ => otherwise,
+        }
+    }
+
     /// The error that a response with a status of 300 or more to a request with `method` describes.
     pub(crate) fn error(&mut self, method: &str) -> Error {
         let status = self.head.status;
         let document = self.document();
         let described = xml::read_error(status, document.as_deref().unwrap_or_default());
+        // A paced request can also fail for another reason. The response to a HEAD has no document to tell.
+        if let Some(limit) = self.rate_limit()
+            && status == 503
+            && described.as_ref().is_none_or(|error| error.code == "SlowDown")
+        {
+            let message = described.map_or_else(|| format!("the rate limit {limit} is exceeded"), |error| error.message);
+            return Error {
+                status,
+                ..Error::rate_limited(message)
+            };
+        }
         // Callers act on a missing key, so the status does not suffice: an ingress without a route sends it too.
         if described.is_none() && status == 404 && method != "HEAD" {
             return document.err().unwrap_or_else(|| Error::not_from_s3(status));

@@ -3,12 +3,13 @@
 use crate::call::{Call, lock};
 use crate::cluster::{Cluster, ClusterIdentity, description_request, read_description};
 use crate::config::{Config, Credentials, Endpoint};
-use crate::connection::{Connection, Wait};
+use crate::connection::{Connection, Excuse, Wait};
 use crate::descriptors::{Descriptors, Purpose, allowance};
 use crate::error::{Error, Kind, Result};
 use crate::exchange::exchange;
 use crate::nodes::{Nodes, Target};
 use crate::pool::Reuse;
+use crate::rate_limit::{self, Pacing};
 use crate::request::{REQUEST_ID_HEADER, Request};
 use crate::response::Response;
 use crate::stagger::Stagger;
@@ -71,6 +72,10 @@ pub(crate) struct Session {
     regions: Mutex<HashMap<String, String>>,
 }
 
+fn back_off(call: &Call<'_>, longest: Duration) -> Result<()> {
+    call.sleep(longest.mul_f64(0.5 + (blocking::random_u64() % 512) as f64 / 1024.0))
+}
+
 impl Session {
     pub(crate) fn new(config: Config, prober: Prober) -> Session {
         // Until the server has described itself, it may be a cluster.
@@ -122,16 +127,27 @@ impl Session {
         attempt: &mut dyn FnMut(Wait<'_>, &Target) -> Result<T>,
     ) -> Result<T> {
         let max_attempts = request.max_attempts.unwrap_or(self.config.max_attempts);
-        let (mut attempts, mut is_redirected) = (0, false);
+        let (mut attempts, mut refusals, mut is_redirected) = (0, 0, false);
         let (mut previous, mut unavailable_set) = (None, None);
         loop {
             let target = self.nodes.select(previous.as_ref(), is_last_resort);
             let timeout = self.timeout(&target, request, attempts);
             let watch = &|silence| self.check_route(&target, silence);
-            let mut error = match attempt(Wait { call, timeout, watch }, &target) {
+            let wait = Wait::new(call, timeout);
+            let mut error = match attempt(Wait { watch, ..wait }, &target) {
                 Ok(value) => return Ok(value),
                 Err(error) => error,
             };
+            // The request had no effect, so even one that must not be retried is sent again.
+            if error.is_rate_limited {
+                if !self.config.waits_for_rate_limits {
+                    return Err(error);
+                }
+                self.counters.refusals.add(1);
+                back_off(call, rate_limit::backoff(refusals))?;
+                refusals = refusals.saturating_add(1);
+                continue;
+            }
             if let Some(region) = error.region.take().filter(|_| !is_redirected) {
                 lock(&self.regions).insert(request.bucket.to_owned(), region);
                 is_redirected = true;
@@ -161,8 +177,7 @@ impl Session {
                 return Err(error);
             }
             self.counters.retries.add(1);
-            let backoff = MAX_BACKOFF.min(FIRST_BACKOFF * (1 << (attempts - 1).min(10)));
-            call.sleep(backoff.mul_f64(0.5 + (blocking::random_u64() % 512) as f64 / 1024.0))?;
+            back_off(call, MAX_BACKOFF.min(FIRST_BACKOFF * (1 << (attempts - 1).min(10))))?;
             previous = Some(target);
         }
     }
@@ -196,6 +211,35 @@ impl Session {
 
     /// As `send_once`, for a caller that has the permit for a connection.
     pub(crate) fn send_permitted<T>(&self, wait: Wait<'_>, target: &Target, request: &Request<'_>, read: Reader<'_, T>) -> Result<T> {
+        let inquire = |wait: Wait<'_>, inquiry: &Request<'_>| self.inquire(wait, target, inquiry);
+        let pacing = Pacing::new(request, &inquire, self.config.waits_for_rate_limits.then_some(self.config.timeout));
+        let note = &mut |response: &Response<'_>| pacing.note_response(response.rate_limit().is_some());
+        let excuse: Excuse<'_> = &|wait| pacing.excuses_silence(wait);
+        let excuse = Some(excuse);
+        self.send_noting(Wait { excuse, ..wait }, target, request, note, read)
+    }
+
+    /// A [`rate_limit::Inquire`]. It takes no permit, because stalled requests may hold all of them.
+    fn inquire(&self, wait: Wait<'_>, target: &Target, request: &Request<'_>) -> Option<bool> {
+        lock(&self.features).filter(|(features, _)| features.is_openlake)?;
+        let mut names_limit = None;
+        let note = &mut |response: &Response<'_>| names_limit = Some(response.rate_limit().is_some());
+        match self.send_noting(wait, target, request, note, &mut |_| Ok(())) {
+            // It may be the check of the new connection that was refused.
+            Err(error) if error.is_rate_limited => Some(true),
+            _ => names_limit,
+        }
+    }
+
+    /// `note` sees the head of every response, also of an error.
+    fn send_noting<T>(
+        &self,
+        wait: Wait<'_>,
+        target: &Target,
+        request: &Request<'_>,
+        note: &mut dyn FnMut(&Response<'_>),
+        read: Reader<'_, T>,
+    ) -> Result<T> {
         let region = self.region_of(request.bucket);
         let (server, is_virtual) = self.config.server_of(request.bucket, &region);
         let reporting = self.nodes.holders.take_late().map(|late| request.clone().header(LATE_HEADER, late));
@@ -206,6 +250,7 @@ impl Session {
         let started = self.start(wait, target, &server, request, &head);
         let result = started.and_then(|(mut connection, head, is_sent)| {
             let mut response = Response::new(head, &mut connection, wait);
+            note(&response);
             let result = self.check_status(request, &mut response).and_then(|()| read(&mut response));
             let is_intact = is_sent && !result.as_ref().is_err_and(|error| error.status == 0);
             if is_intact && response.finish() {
@@ -268,10 +313,11 @@ impl Session {
                 result => return result,
             }
         }
-        let connection = self.connect(wait, target.address.as_ref().unwrap_or(server), server)?;
+        let opening = Wait { excuse: None, ..wait };
+        let connection = self.connect(opening, target.address.as_ref().unwrap_or(server), server)?;
         target.is_reached.store(true, Ordering::Relaxed);
         let connection = match &target.address {
-            Some(address) => self.identify(wait, (address, &target.cluster), connection)?,
+            Some(address) => self.identify(opening, (address, &target.cluster), connection)?,
             None => connection,
         };
         exchange(wait, connection, request, head)

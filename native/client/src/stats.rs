@@ -20,6 +20,7 @@ pub(crate) mod reason {
     pub(crate) const NODES_UNREACHABLE: &str = "nodes_unreachable";
     pub(crate) const DIRECT_FAILED: &str = "direct_failed";
     pub(crate) const NODE_RELAYED: &str = "node_relayed";
+    pub(crate) const RATE_LIMITED: &str = "rate_limited";
 }
 
 /// Bytes by path and reason.
@@ -50,6 +51,7 @@ pub(crate) struct Counters {
     pub(crate) unverified_bytes: Counter,
     pub(crate) requests: Counter,
     pub(crate) retries: Counter,
+    pub(crate) refusals: Counter,
     pub(crate) connections: Counter,
     fallbacks: Mutex<Fallbacks>,
 }
@@ -121,6 +123,8 @@ pub struct Stats {
     pub unverified_bytes: u64,
     pub requests: u64,
     pub retries: u64,
+    /// Requests that were sent again because a rate limit had refused them. They are not among the retries.
+    pub refusals: u64,
     /// Connections opened.
     pub connections: u64,
     pub nodes: Vec<NodeStats>,

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 /// Below this size, `auto` uses HTTP: a registered slot and a lease cost more than they save.
 const MIN_AUTO_BYTES: usize = 1 << 20;
-/// How long a policy that requires TLS is assumed to stay.
+/// How long a policy that requires TLS, or a byte limit, is assumed to stay.
 const POLICY_LIFETIME: Duration = Duration::from_secs(60);
 
 type Availability<T> = std::result::Result<T, Obstacle>;
@@ -27,8 +27,8 @@ pub(crate) struct Transports {
     orders: Mutex<HashMap<Option<u32>, Vec<usize>>>,
     pub(crate) http: Rail,
     pub(crate) trust: Mutex<Trust>,
-    /// The accesses for which a policy requires TLS, each with the end of that assumption.
-    needing_tls: Mutex<HashMap<(String, String), (Instant, Obstacle)>>,
+    /// The accesses for which a policy or a byte limit rules out RDMA, each with the end of that assumption.
+    ruled_out: Mutex<HashMap<(String, String), (Instant, Obstacle)>>,
     /// Why the last transfer that should have used RDMA did not.
     pub(crate) unavailable: Mutex<Option<Obstacle>>,
     /// Runs before libfabric is loaded.
@@ -42,7 +42,7 @@ impl Transports {
             orders: Mutex::default(),
             http: Rail::for_http(),
             trust: Mutex::default(),
-            needing_tls: Mutex::default(),
+            ruled_out: Mutex::default(),
             unavailable: Mutex::default(),
             prepare: OnceLock::new(),
         }
@@ -113,8 +113,8 @@ impl Transports {
 
     /// Remembers a decline that other nodes would repeat for this access, and for no other.
     pub(crate) fn note_policy(&self, (bucket, method): Access<'_>, obstacle: &Obstacle) {
-        if obstacle.reason == Decline::TlsRequired.name() {
-            let (mut known, now) = (lock(&self.needing_tls), blocking::now());
+        if Decline::parse(obstacle.reason).is_some_and(is_by_policy) {
+            let (mut known, now) = (lock(&self.ruled_out), blocking::now());
             known.retain(|_, (end, _)| now < *end);
             known.insert(
                 (bucket.to_owned(), method.to_owned()),
@@ -124,7 +124,7 @@ impl Transports {
     }
 
     pub(crate) fn policy_against(&self, (bucket, method): Access<'_>) -> Option<Obstacle> {
-        let known = lock(&self.needing_tls);
+        let known = lock(&self.ruled_out);
         let (end, obstacle) = known.get(&(bucket.to_owned(), method.to_owned()))?;
         (blocking::now() < *end).then(|| obstacle.clone())
     }
@@ -153,6 +153,11 @@ fn run_aside(prepare: Preparation) -> std::result::Result<(), String> {
 /// Whether the caller has chosen TLS, and has not chosen RDMA.
 pub(crate) fn needs_trust(config: &Config) -> bool {
     config.transport == Transport::Auto && config.endpoint.is_secure
+}
+
+/// Whether every node would decline the same access, however often it is asked.
+pub(crate) fn is_by_policy(decline: Decline) -> bool {
+    matches!(decline, Decline::TlsRequired | Decline::RateLimited)
 }
 
 pub(crate) fn no_device(message: String) -> Obstacle {

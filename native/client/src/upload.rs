@@ -52,15 +52,17 @@ fn upload_as_body<'a>(
         if offers_direct {
             return direct::upload::upload_part(session, call, request.clone(), size, reason);
         }
-        let info = session.send(call, &request, &mut |response| ObjectInfo::of_write(&response.head, size))?;
-        let reason = match (request.commits, session.config.transport) {
+        let why_relayed = || match (request.commits, session.config.transport) {
             (false, _) => direct::why_relayed(session, Direction::Write, size, false),
             // An object of one part is never direct.
             (true, Transport::Direct) => SMALL_TRANSFER,
             (true, _) => reason,
         };
-        session.counters.sent_over_http(size, reason);
-        Ok(info)
+        session.send(call, &request, &mut |response| {
+            let info = ObjectInfo::of_write(&response.head, size)?;
+            session.counters.sent_over_http(size, response.why_relayed(why_relayed()));
+            Ok(info)
+        })
     })?;
     Ok(ObjectInfo { crc64, ..info })
 }

@@ -28,6 +28,7 @@ pub(crate) struct Settings {
     concurrency: usize,
     timeout_ms: u64,
     max_attempts: u32,
+    wait_for_rate_limits: bool,
 }
 
 /// Size, ETag and version ID.
@@ -95,6 +96,7 @@ impl Client {
             max_connections: None,
             timeout: Duration::from_millis(settings.timeout_ms),
             max_attempts: settings.max_attempts,
+            waits_for_rate_limits: settings.wait_for_rate_limits,
         };
         let client = openlake_client::Client::new(config).map_err(|error| raise(py, &error))?;
         Ok(Client { client, transport })

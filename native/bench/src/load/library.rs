@@ -56,6 +56,7 @@ impl<'step> Streams<'step> {
             max_connections: Some(usize::MAX),
             timeout: TIMEOUT,
             max_attempts: MAX_ATTEMPTS,
+            waits_for_rate_limits: true,
         };
         let open = || {
             let client = Client::new(config)?;

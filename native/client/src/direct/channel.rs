@@ -162,8 +162,14 @@ impl<'a> Channel<'a> {
         let watch = &|silence| check_route(session, storage.as_deref(), silence).and_then(|()| watch(silence));
         let connections = channels.iter_mut().map(|(channel, _)| channel.connection.as_mut());
         let mut connections: Vec<&mut Connection> = connections.collect::<Option<_>>().ok_or_else(Error::closed)?;
-        Connection::first_with_input(&mut connections, Wait { call, timeout, watch })
-            .map_err(|error| channels[0].0.blame_for_response(status, error))
+        Connection::first_with_input(
+            &mut connections,
+            Wait {
+                watch,
+                ..Wait::new(call, timeout)
+            },
+        )
+        .map_err(|error| channels[0].0.blame_for_response(status, error))
     }
 
     pub(super) fn send(&mut self, slices: &[&[u8]], watch: Watch<'_>) -> Result<()> {

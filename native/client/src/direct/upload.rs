@@ -55,14 +55,16 @@ pub(crate) fn upload_part(session: &Session, call: &Call<'_>, request: Request<'
     let mut request = request.offering_direct().continued_by(&on_continue);
     // The retries are left to the ordinary request.
     request.max_attempts = Some(1);
-    let info = session.retry(call, &request, &mut |wait, target| {
-        session.send_permitted(wait, target, &request, &mut |response| ObjectInfo::of_write(&response.head, size))
+    let (info, why_relayed) = session.retry(call, &request, &mut |wait, target| {
+        session.send_permitted(wait, target, &request, &mut |response| {
+            Ok((ObjectInfo::of_write(&response.head, size)?, response.why_relayed(NODE_RELAYED)))
+        })
     })?;
     if is_direct.get() {
         session.nodes.holders.record_success(Direction::Write);
         session.counters.sent_directly(size, reason);
     } else {
-        session.counters.sent_over_http(size, NODE_RELAYED);
+        session.counters.sent_over_http(size, why_relayed);
         note_relayed(session);
     }
     Ok(info)

@@ -128,7 +128,8 @@ impl Target {
     }
 
     pub(crate) fn finish_probe(&self, failure: Option<&Error>) {
-        if failure.is_some_and(Error::is_shortage) {
+        // Neither tells anything about the node.
+        if failure.is_some_and(|error| error.is_shortage() || error.is_rate_limited) {
             let mut health = lock(&self.health);
             (health.is_probing, health.failed_at) = (false, Some(blocking::now()));
             return;

@@ -82,6 +82,8 @@ def _check_path(client: Client, transport: str, gpu: int | None, measure: Measur
         if transport in _RDMA:
             client._engine().native.probe(gpu)
         outcome = measure(client, gpu)
+        if "rate_limited" in client.stats()["paths"]["http"]["reasons"]:
+            raise failed("a byte limit of this user or bucket allows only HTTP", "TransportUnavailable")
         if transport == "direct" and (reason := client.stats()["unavailable"].get("direct")):
             raise failed(reason, "TransportUnavailable")
     except OSError as error:

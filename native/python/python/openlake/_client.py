@@ -72,6 +72,8 @@ class Client:
         rdma_devices: The devices that RDMA may use, such as `["mlx5_0"]`.
         trust_rdma_networks: Whether "auto" may use unencrypted RDMA with an HTTPS endpoint, in the networks that the cluster declares
             trusted. By default it may, unless `OPENLAKE_TRUST_RDMA_NETWORKS` is `false`.
+        wait_for_rate_limits: Whether to wait for a rate limit of the cluster as long as it takes, whatever `timeout_seconds` and
+            `max_attempts` are. Otherwise a request that is refused or stalled raises OpenLakeError with the code `SlowDown`.
     """
 
     def __init__(
@@ -91,6 +93,7 @@ class Client:
         max_attempts: int | None = None,
         rdma_devices: Sequence[str] = (),
         trust_rdma_networks: bool | None = None,
+        wait_for_rate_limits: bool = True,
     ) -> None:
         devices = tuple(rdma_devices)
         if isinstance(rdma_devices, str) or not all(isinstance(name, str) for name in devices):
@@ -113,6 +116,7 @@ class Client:
             timeout_seconds=timeout_seconds,
             max_attempts=max_attempts,
             trust_rdma_networks=trust_rdma_networks,
+            wait_for_rate_limits=wait_for_rate_limits,
         )
         self._last_engine: Engine | None = Engine(self._options)
         self._pickled_nodes: KnownNodes | None = None

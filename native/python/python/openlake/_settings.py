@@ -36,6 +36,8 @@ class Options:
     max_attempts: int | None
     # Pickles up to release 0.4.0 lack it.
     trust_rdma_networks: bool | None = None
+    # Pickles up to release 0.5.0 lack it.
+    wait_for_rate_limits: bool = True
 
     def __post_init__(self) -> None:
         if self.transport not in TRANSPORTS:
@@ -50,6 +52,8 @@ class Options:
             raise ValueError("aws_access_key_id is set, expected no credentials with anonymous=True")
         if not isinstance(self.trust_rdma_networks, bool | None):
             raise ValueError(f"trust_rdma_networks is {self.trust_rdma_networks!r}, expected True, False or None")
+        if not isinstance(self.wait_for_rate_limits, bool):
+            raise ValueError(f"wait_for_rate_limits is {self.wait_for_rate_limits!r}, expected True or False")
         _check_count("concurrency", self.concurrency, _MAX_CONCURRENCY)
         _check_count("max_attempts", self.max_attempts, _MAX_ATTEMPTS)
         if not 0 < self.timeout_seconds <= _MAX_TIMEOUT_SECONDS:
@@ -72,6 +76,7 @@ class Settings:
     concurrency: int
     timeout_ms: int
     max_attempts: int
+    wait_for_rate_limits: bool
 
 
 def open_session(options: Options) -> AwsSession:
@@ -107,6 +112,7 @@ def resolve(options: Options, session: AwsSession) -> Settings:
         concurrency=options.concurrency or min(32, max(8, 2 * (os.cpu_count() or 1))),
         timeout_ms=max(1, round(options.timeout_seconds * 1000)),
         max_attempts=max_attempts,
+        wait_for_rate_limits=options.wait_for_rate_limits,
     )
 
 

@@ -19,6 +19,7 @@ _REMEDIES = {
     "declined": _FABRIC_CHECK,
     "nodes_unreachable": "let this host reach the S3 port of each node, not only the Service",
     "direct_failed": 'stats()["unavailable"]["direct"] has the error; check the nodes with `openlake status`',
+    "rate_limited": "nodes relay the bytes of a user or bucket with a byte limit: ask the administrator about that limit",
     "node_relayed": "nodes relay encrypted objects, uploads to a cache, and around drives that are down: check `openlake status`",
 }
 

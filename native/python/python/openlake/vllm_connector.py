@@ -82,7 +82,7 @@ class OpenLakeKVConnector(KVConnectorBase_V1):
             self._worker = WorkerSide(vllm_config, options, self._store, self._recorder)
             return
         self._scheduler = SchedulerSide(vllm_config, options, self._store, self._recorder)
-        if self._store.client.is_cache(options.store["url"]) is False:
+        if self._store._patiently(lambda client: client.is_cache(options.store["url"])) is False:
             _log.warning("%s is not in a cache bucket, so nothing evicts its chunks", options.store["url"])
 
     @classmethod

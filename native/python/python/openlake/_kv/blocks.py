@@ -9,15 +9,17 @@ import time
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
-from typing import Any, NoReturn
+from typing import Any, NoReturn, TypeVar
 
 from .._buffers import Buffer
 from .._client import Client
+from .._errors import OpenLakeError
 
 _log = logging.getLogger("openlake")
+_Result = TypeVar("_Result")
 
 # The attempts of a read time out after 1, 2 and 4 s. Recomputing a block is better than waiting longer.
-_CLIENT_DEFAULTS = {"timeout_seconds": 6, "max_attempts": 3}
+_CLIENT_DEFAULTS = {"timeout_seconds": 6, "max_attempts": 3, "wait_for_rate_limits": False}
 _OUTAGE_CODES = ("ConnectionFailed", "Timeout")
 _PROBE_INTERVAL_SECONDS = 1
 _WARNING_INTERVAL_SECONDS = 600
@@ -101,6 +103,7 @@ class BlockStore:
             raise ValueError(f"threads is {threads!r}, expected an integer from 1 to {_MAX_THREADS}")
         self._prefix = url.rstrip("/") + "/"
         options: dict[str, Any] = {**_CLIENT_DEFAULTS, **client_options}
+        self._client_options = options
         self.client = Client(**options)
         self._probe()
         self._threads = threads
@@ -190,7 +193,7 @@ class BlockStore:
         Args:
             prefix: Relative to `url`.
         """
-        return [info.url[len(self._prefix) :] for info in self.client.list(self._prefix + prefix)]
+        return self._patiently(lambda client: [info.url[len(self._prefix) :] for info in client.list(self._prefix + prefix)])
 
     def is_available(self) -> bool:
         """False while the bucket is unreachable, and after `close`. All blocks then miss at once."""
@@ -201,6 +204,17 @@ class BlockStore:
         state = self._state()
         with state.errors_lock:
             return dict(state.errors)
+
+    def _patiently(self, operation: Callable[[Client], _Result]) -> _Result:
+        """For an operation that has no miss as its result, and so must wait for a rate limit."""
+        try:
+            return operation(self.client)
+        except OpenLakeError as error:
+            if error.code != "SlowDown":
+                raise
+        options: dict[str, Any] = {**self._client_options, "wait_for_rate_limits": True}
+        with Client(**options) as client:
+            return operation(client)
 
     def _load(self, key: str, block: Sequence[Buffer]) -> bool:
         ranges, size = [], 0
@@ -268,10 +282,13 @@ class BlockStore:
 
     def _probe(self) -> None:
         # Neither a GET nor a lookup, which the bucket would count as a miss.
-        try:
-            if self.client.is_cache(self._prefix) is None:
+        def probe(client: Client) -> None:
+            if client.is_cache(self._prefix) is None:
                 # A policy may allow listings only below the prefix.
-                next(self.client.list(self._prefix + "probe"), None)
+                next(client.list(self._prefix + "probe"), None)
+
+        try:
+            self._patiently(probe)
         except PermissionError as error:
             if getattr(error, "code", None) == "AccessDenied":
                 error.strerror = f"{error.strerror}: expected s3:GetObject and s3:ListBucket for {self._prefix}"

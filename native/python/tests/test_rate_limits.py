@@ -1,0 +1,105 @@
+"""Under a real rate limit, the client slows down and does not fail."""
+
+import _thread
+import os
+import subprocess
+import uuid
+
+import pytest
+from local_cluster import OPENLAKE
+
+from openlake import BlockStore, Client, OpenLakeError
+
+MIB = 1 << 20
+
+
+def limit(bucket_url, *options):
+    done = subprocess.run([*OPENLAKE, "bucket", bucket_url.removeprefix("s3://"), *options], capture_output=True, text=True)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+@pytest.fixture(scope="module")
+def keys(shared_cluster):
+    """Those of a user, because root is never limited."""
+    command = [*OPENLAKE, "user", f"limited-{uuid.uuid4().hex}", "--create", "--policy", "AmazonS3FullAccess"]
+    lines = subprocess.run(command, capture_output=True, text=True, check=True).stdout.splitlines()
+    exported = (line.removeprefix("export ").split("=", 1) for line in lines if line.startswith("export "))
+    return {name.lower(): value for name, value in exported}
+
+
+def assert_no_node_was_blamed(client):
+    stats = client.stats()
+    assert stats["retries"] == 0
+    assert [node["last_error"] for node in stats["nodes"]] == [None] * len(stats["nodes"])
+
+
+def test_refusals_use_up_no_attempts(bucket_url, origin, keys):
+    urls = [f"{bucket_url}/{number:02}" for number in range(40)]
+    for url in urls:
+        origin.put_from(url, url.encode())
+    data, buffer = os.urandom(30 * MIB), bytearray(30 * MIB)
+    limit(bucket_url, "--requests-per-second", "10")
+    with Client("direct", max_attempts=1, concurrency=4, **keys) as client:
+        assert client.get_many(urls) == [url.encode() for url in urls]
+        while client.stats()["refusals"] < 3:
+            assert [info.url for info in client.list(f"{bucket_url}/")] == urls
+            assert client.stat(urls[0]).size == len(urls[0])
+        client.put_from(f"{bucket_url}/large", data)
+        client.put_from(f"{bucket_url}/whole", data[: 10 * MIB])
+        assert client.get_into(f"{bucket_url}/large", buffer) == len(data) and buffer == data
+        assert_no_node_was_blamed(client)
+        assert client.stats()["paths"]["direct"]["bytes"] == 2 * len(data)
+
+
+def test_a_paced_transfer_outlasts_the_timeout(bucket_url, origin, keys):
+    # The socket buffers take the whole upload, and each piece of 256 KiB takes longer than a first attempt may be silent.
+    data, buffer = os.urandom(512 << 10), bytearray(512 << 10)
+    origin.put_from(f"{bucket_url}/small", b"small")
+    limit(bucket_url, "--bytes-per-second", "64KiB")
+    with Client("http", max_attempts=1, timeout_seconds=3, **keys) as client:
+        client.put_from(f"{bucket_url}/a", data)
+        assert client.get_into(f"{bucket_url}/a", buffer) == len(data) and buffer == data
+        assert client.get_many([f"{bucket_url}/a", f"{bucket_url}/small"]) == [data, b"small"]
+        assert len(list(client.list(f"{bucket_url}/"))) == 2
+        assert_no_node_was_blamed(client)
+
+
+def test_a_byte_limit_relays_only_its_own_bucket(bucket_url, s3, keys, transports):
+    data, other = os.urandom(14 * MIB), f"other-{uuid.uuid4().hex}"
+    s3.create_bucket(Bucket=other)
+    limit(bucket_url, "--bytes-per-second", "64MiB")
+    for transport in set(transports) - {"http"}:
+        with Client(transport, **keys) as client:
+            for url in (f"{bucket_url}/a", f"s3://{other}/a"):
+                buffer = bytearray(len(data))
+                client.put_from(url, data)
+                assert client.get_into(url, buffer) == len(data) and buffer == data
+            paths = client.stats()["paths"]
+            assert paths["http"]["reasons"] == {"rate_limited": 2 * len(data)}, transport
+            assert paths["direct" if transport == "direct" else "rdma"]["bytes"] == 2 * len(data), transport
+
+
+def test_a_wait_can_be_interrupted_or_declined(proxy, proxied, bucket_url):
+    def refuse(exchange):
+        exchange.status, exchange.reply_headers = 503, {"x-openlake-rate-limit": "user-requests"}
+        # More than the client's attempts.
+        if len(proxy.exchanges) == 5:
+            _thread.interrupt_main()
+
+    proxy.before = refuse
+    with pytest.raises(KeyboardInterrupt):
+        proxied.stat(f"{bucket_url}/a")
+    sent = len(proxy.exchanges)
+    with Client("http", endpoint_url=proxy.url, wait_for_rate_limits=False) as impatient, pytest.raises(OpenLakeError) as raised:
+        impatient.stat(f"{bucket_url}/a")
+    assert (raised.value.code, len(proxy.exchanges)) == ("SlowDown", sent + 1)
+    assert "user-requests" in str(raised.value)
+
+
+def test_a_refused_lookup_is_a_miss(cache_url, keys):
+    with BlockStore(cache_url, **keys) as blocks:
+        assert blocks.store(["a"], [[b"block"]]) == [True]
+        limit(cache_url, "--requests-per-second", "1")
+        assert not all(blocks.exists(["a"])[0] for _ in range(100))
+        assert set(blocks.errors()) == {"SlowDown"}
+        assert blocks.is_available() and blocks.keys() == ["a"]
