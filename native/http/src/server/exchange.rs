@@ -114,7 +114,8 @@ pub(super) async fn serve_request<O: Objects>(
     if outcome.as_ref().is_err_and(is_rate_limited) {
         kind = RequestKind::Refused;
     }
-    let pacing_limit = input.meter.pacing_limit(batch.is_some()).filter(|_| outcome.is_ok());
+    // A client whose transfer stalls learns of the limit from an error. On a SlowDown, the header means that a limit has refused it.
+    let pacing_limit = input.meter.pacing_limit(batch.is_some()).filter(|_| !is_refusal);
     let mut reply = outcome.unwrap_or_else(|failure| {
         // Some RDMA clients declare the region's size as Content-Length, and send no body.
         close |= failure.close || head.header(RDMA_TOKEN).is_some() && !input.is_done();
