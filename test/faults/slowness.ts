@@ -25,14 +25,18 @@ export function slowLink({ machine }: Member): Disposable {
   return machine.limit(LINK_RATE);
 }
 
-/** Limits the reads and the writes of its first drive, which must be a block device, with either version of cgroups. */
+/** Limits the reads and the writes of its first drive, which must be a block device. */
 export function slowDrive(member: Member): Disposable {
-  const name = path.basename(member.config.drives[0]?.device ?? '');
-  const device = readFileSync(`/sys/class/block/${name}/dev`, 'utf8').trim();
+  return throttleDrives(member, member.config.drives.slice(0, 1), DRIVE_BYTES_PER_SECOND);
+}
+
+/** Limits the reads and the writes of each of these block devices, with either version of cgroups. */
+export function throttleDrives(member: Member, drives: Member['config']['drives'], bytesPerSecond: number): Disposable {
+  const devices = drives.map(({ device = '' }) => readFileSync(`/sys/class/block/${path.basename(device)}/dev`, 'utf8').trim());
   const isVersion2 = existsSync(path.join(CGROUPS, 'cgroup.controllers'));
   const parent = isVersion2 ? CGROUPS : path.join(CGROUPS, 'blkio');
   const group = path.join(parent, `openlake-${randomUUID()}`);
-  const limit = (rate: number | 'max'): void => {
+  const limit = (device: string, rate: number | 'max'): void => {
     if (isVersion2) return writeFileSync(path.join(group, 'io.max'), `${device} rbps=${rate} wbps=${rate}`);
     for (const direction of ['read', 'write'])
       writeFileSync(path.join(group, `blkio.throttle.${direction}_bps_device`), `${device} ${rate === 'max' ? 0 : rate}`);
@@ -45,8 +49,10 @@ export function slowDrive(member: Member): Disposable {
     for (const pid of pids) writeFileSync(path.join(parent, 'cgroup.procs'), pid);
     rmdirSync(group);
   });
-  limit(DRIVE_BYTES_PER_SECOND);
-  stack.defer(() => limit('max'));
+  for (const device of devices) {
+    limit(device, bytesPerSecond);
+    stack.defer(() => limit(device, 'max'));
+  }
   writeFileSync(path.join(group, 'cgroup.procs'), String(member.process().pid));
   return stack.move();
 }

@@ -2,18 +2,22 @@
 
 use crate::client::Ask;
 use crate::slow_clients::{Node, with_node};
-use openlake_object::HeldMemory;
+use openlake_object::{HeldMemory, RequestAccount};
+use openlake_qos::User;
 use std::time::Duration;
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// Takes all memory that large bodies can get.
+/// Takes all memory that large bodies can get, as downloads of many users, who may borrow all of the reserve.
 async fn exhaust_memory(node: &Node) -> Vec<HeldMemory> {
-    let mut held = Vec::new();
-    while let Ok(memory) = node.store.hold_memory(128 << 10).await {
-        held.push(memory);
+    let (account, mut held) = (RequestAccount::new(|| true), Vec::new());
+    loop {
+        account.user.set(User::named(&held.len().to_string()));
+        match account.run(node.store.hold_memory_briefly(128 << 10)).await {
+            Ok(memory) => held.push(memory),
+            Err(_) => return held,
+        }
     }
-    held
 }
 
 async fn assert_charged_to_memory(node: &Node, operation: &str, status: u16, waited: Duration) {
