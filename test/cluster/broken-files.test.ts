@@ -22,6 +22,8 @@ const Bucket = 'under-load';
 const NAME = 'nodes.example.com';
 /** The size of the random sample of changes; more follow if nodes detected few. */
 const CHANGES = 45;
+/** How often all changes may be made, before a node that refuses too few fails the test. */
+const ROUNDS = 5;
 /** What a node logs then, and how often it has to. */
 const REFUSED = 'the changed configuration was rejected';
 const FEWEST_REFUSED = 10;
@@ -176,9 +178,9 @@ test('a running cluster keeps serving with any malformed file, and loads the nex
     ),
     ...Object.entries(renewals).map(([what, wish]) => [what, () => renew(wish)] as const),
   ];
-  const shuffled = steps.map((step) => [next(), step] as const).toSorted(([left], [right]) => left - right);
-  for (const [index, [, [what, damage]]] of shuffled.entries()) {
-    // On a busy machine a node misses some changes, as they are over before it looks.
+  const shuffled = () => steps.map((step) => [next(), step] as const).toSorted(([left], [right]) => left - right);
+  for (const [index, [, [what, damage]]] of Array.from({ length: ROUNDS }, shuffled).flat().entries()) {
+    // A node misses changes that are over before it looks. After an unreadable file, it looks only once a second.
     if (index >= CHANGES && running.every(hasRefusedEnough)) break;
     fault = what;
     damage();

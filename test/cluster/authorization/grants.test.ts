@@ -58,8 +58,8 @@ async function mapOf(bucket: string, credentials: Credentials, range = {}): Prom
   const { headers, body } = await waitUntil('a shard map', async () => {
     const reply = await client.send({ method: 'GET', bucket, key: 'object', headers: { ...DIRECT, ...range } }, credentials);
     assert.ok(reply.status < 300, reply.body.toString());
-    // A node offers them once it has seen that all others support them.
-    return 'x-openlake-direct-length' in reply.headers && reply;
+    // A node offers them once it has seen that all others support them. For a moment it leaves out a holder that was down at its start.
+    return 'x-openlake-direct-length' in reply.headers && !/ -(\s|$)/.test(reply.body.toString()) && reply;
   });
   assert.equal(headers['cache-control'], 'no-store');
   const [grant = '', data, , , , , , ...holders] = body.toString().trim().split(' ');
