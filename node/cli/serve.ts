@@ -13,6 +13,7 @@ import { type Engine, startEngine } from '../engine/engine.ts';
 import { checkPortIsFree } from '../main/listeners/ports.ts';
 import { createLog } from '../main/log.ts';
 import { nodeTables } from '../main/node-tables.ts';
+import { watchLoad } from '../main/watchers/load-watch.ts';
 import { exitAfterOutput } from '../runtime/exit.ts';
 import { s3Router } from '../s3/router.ts';
 import { messageOf } from '../text/message-of.ts';
@@ -52,6 +53,8 @@ async function serve(options: ServeOptions, keys: Keys): Promise<Engine> {
     },
     onFault: (request, error) => log.error(messageOf(error), { request }),
   });
+  // Nothing shows the load here, but the data plane would keep it.
+  watchLoad(engine, () => undefined);
   engine.open();
   process.stdout.write(servingText(options, { port, region: DEFAULT_REGION, keys, environment: process.env }));
   return engine;

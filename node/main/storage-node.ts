@@ -172,7 +172,7 @@ export class StorageNode {
       this.refuse(messageOf(error));
     }
     const [engine, network, shares] = [this.#engine, this.#network, this.#ports.shares];
-    this.#watch = await watchStatus(engine, this.#config, { log, network, shares, onStatus: (status) => this.#overview.sample(status) });
+    this.#watch = await watchStatus(engine, this.#config, { log, network, shares, overview: this.#overview });
     await this.#layout.awaitAgreement(this.#engine);
     if (this.#isEnding()) return;
     this.#phase = 'joining';

@@ -5,11 +5,13 @@ import { describeShortage } from '../../config/memory-need.ts';
 import type { NodeConfig } from '../../config/schema.ts';
 import { every } from '../../engine/clock.ts';
 import type { Engine } from '../../engine/engine.ts';
+import type { Overview } from '../../overview/overview.ts';
 import type { ShareService } from '../../shares/service.ts';
 import type { Log } from '../log.ts';
 import type { StorageNetwork } from '../storage-network/storage-network.ts';
 import { cpuWatch } from './cpu-watch.ts';
 import { driveWatch } from './drive-watch.ts';
+import { watchLoad } from './load-watch.ts';
 import { rdmaWatch } from './rdma-watch.ts';
 import { slowWatch } from './slow-watch.ts';
 
@@ -20,14 +22,14 @@ type Watchers = {
   readonly network: StorageNetwork;
   /** It goes on after the watch has ended, because a node that drains still serves. */
   readonly shares: ShareService;
-  readonly onStatus: (status: Awaited<ReturnType<Engine['status']>>) => void;
+  readonly overview: Pick<Overview, 'sample' | 'sampleLoad'>;
 };
 
-/** Watches until the result is disposed. `onStatus` gets every status that is read. */
-export async function watchStatus(engine: Engine, config: NodeConfig, { log, network, shares, onStatus }: Watchers): Promise<Disposable> {
+/** Watches until the result is disposed. `overview` gets every status that is read, and the load. */
+export async function watchStatus(engine: Engine, config: NodeConfig, { log, network, shares, overview }: Watchers): Promise<Disposable> {
   const first = await engine.status();
   await network.update(engine, first.peers);
-  onStatus(first);
+  overview.sample(first);
   shares.seePeers(first.peers);
   shares.start(engine);
   const { engineKind, engineReason: reason, cores, boot, drives } = first;
@@ -45,10 +47,18 @@ export async function watchStatus(engine: Engine, config: NodeConfig, { log, net
     watchDrives(now.drives);
     watchRdma(now.rdma);
     watchSlow(now.slowMembers ?? []);
-    onStatus(now);
+    overview.sample(now);
     shares.seePeers(now.peers);
     await network.update(engine, now.peers);
   };
-  // An engine that is ending answers nothing any more.
-  return every(LOOK_EVERY_MS, () => void look().catch(() => undefined), { background: true });
+  const watches = [
+    // An engine that is ending answers nothing any more.
+    every(LOOK_EVERY_MS, () => void look().catch(() => undefined), { background: true }),
+    watchLoad(engine, (loads) => overview.sampleLoad(loads)),
+  ];
+  return {
+    [Symbol.dispose]: () => {
+      for (const watch of watches) watch[Symbol.dispose]();
+    },
+  };
 }
