@@ -13,7 +13,7 @@ use crate::rdma::{self, Outcome};
 use crate::request::Request;
 use crate::response::Response;
 use crate::session::Session;
-use crate::stats::Reason;
+use crate::stats::{Reason, reason::RATE_LIMITED};
 use crate::transports::{stage, wants_rdma};
 use openlake_arena::{BufferMut, SlotLease};
 use openlake_checksum::Crc64;
@@ -293,7 +293,10 @@ impl<'a, 'memory> Reception<'a, 'memory> {
     }
 
     fn why_relayed(&self, session: &Session, length: u64) -> Reason {
-        direct::why_relayed(session, Direction::Read, length, self.offers_direct)
+        match self.reason {
+            RATE_LIMITED => RATE_LIMITED,
+            _ => direct::why_relayed(session, Direction::Read, length, self.offers_direct),
+        }
     }
 
     fn offer<'r>(&self, request: Request<'r>) -> Request<'r> {

@@ -9,7 +9,10 @@ use crate::object::{CRC64_HEADER, ObjectInfo, crc64_of, encode_crc64};
 use crate::rdma::{self, Outcome};
 use crate::request::Request;
 use crate::session::Session;
-use crate::stats::{Reason, reason::SMALL_TRANSFER};
+use crate::stats::{
+    Reason,
+    reason::{RATE_LIMITED, SMALL_TRANSFER},
+};
 use crate::transports::stage;
 use openlake_arena::Buffer;
 use std::sync::Arc;
@@ -53,6 +56,7 @@ fn upload_as_body<'a>(
             return direct::upload::upload_part(session, call, request.clone(), size, reason);
         }
         let why_relayed = || match (request.commits, session.config.transport) {
+            _ if reason == RATE_LIMITED => reason,
             (false, _) => direct::why_relayed(session, Direction::Write, size, false),
             // An object of one part is never direct.
             (true, Transport::Direct) => SMALL_TRANSFER,

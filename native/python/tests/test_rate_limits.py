@@ -30,7 +30,7 @@ def keys(shared_cluster):
 def assert_no_node_was_blamed(client):
     stats = client.stats()
     assert stats["retries"] == 0
-    assert [node["last_error"] for node in stats["nodes"]] == [None] * len(stats["nodes"])
+    assert {node["last_error"] for node in stats["nodes"].values()} == {None}
 
 
 def test_refusals_use_up_no_attempts(bucket_url, origin, keys):
@@ -45,10 +45,19 @@ def test_refusals_use_up_no_attempts(bucket_url, origin, keys):
             assert [info.url for info in client.list(f"{bucket_url}/")] == urls
             assert client.stat(urls[0]).size == len(urls[0])
         client.put_from(f"{bucket_url}/large", data)
-        client.put_from(f"{bucket_url}/whole", data[: 10 * MIB])
         assert client.get_into(f"{bucket_url}/large", buffer) == len(data) and buffer == data
         assert_no_node_was_blamed(client)
         assert client.stats()["paths"]["direct"]["bytes"] == 2 * len(data)
+
+
+def test_an_upload_that_is_refused_before_its_end_is_repeated(bucket_url, origin, keys):
+    data = os.urandom(10 * MIB)
+    limit(bucket_url, "--requests-per-second", "1")
+    with Client("http", max_attempts=1, **keys) as client:
+        while client.stats()["refusals"] == 0:
+            client.put_from(f"{bucket_url}/a", data)
+        assert_no_node_was_blamed(client)
+    assert origin.get(f"{bucket_url}/a") == data
 
 
 def test_a_paced_transfer_outlasts_the_timeout(bucket_url, origin, keys):
