@@ -108,6 +108,21 @@ spec:
                     description: An IAM policy document, as a JSON string or as YAML.
                   maxItems: 10
                   description: Additional IAM policies. Allowed only in the cluster's namespace, because they can grant any permission.
+                rateLimit:
+                  type: object
+                  properties:
+                    requestsPerSecond:
+                      type: integer
+                      minimum: 1
+                      description: Maximum rate of S3 requests, across all nodes.
+                    bytesPerSecond:
+                      description: Maximum rate of reads plus writes, across all nodes, such as `500Mi`. At least 64Ki.
+                      anyOf:
+                        - type: integer
+                        - type: string
+                      x-kubernetes-int-or-string: true
+                      maxLength: 32
+                  description: Rate limit of the user, for all their keys together. An administrator's lower rate takes precedence.
                 secretName:
                   type: string
                   pattern: ^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$

@@ -215,6 +215,21 @@ spec:
                       minimum: 0
                       description: Maximum number of objects.
                   description: "Quota of the bucket. `{}`: no limits."
+                rateLimit:
+                  type: object
+                  properties:
+                    requestsPerSecond:
+                      type: integer
+                      minimum: 1
+                      description: Maximum rate of S3 requests, across all nodes.
+                    bytesPerSecond:
+                      description: Maximum rate of reads plus writes, across all nodes, such as `500Mi`. At least 64Ki.
+                      anyOf:
+                        - type: integer
+                        - type: string
+                      x-kubernetes-int-or-string: true
+                      maxLength: 32
+                  description: "Rate limit of the bucket, for all users but the root user together. `{}`: no limit."
                 etag:
                   type: string
                   enum:
@@ -1456,6 +1471,43 @@ spec:
                       description: Whether other namespaces may use Object Lock in COMPLIANCE mode, which no administrator can override. Defaults to `Allow`. `Deny` does not remove a default retention that a bucket already has.
                   default:
                     from: Same
+                rateLimits:
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      kind:
+                        type: string
+                        enum:
+                          - User
+                          - Role
+                          - Bucket
+                        description: "`User`, `Role` or `Bucket`."
+                      name:
+                        type: string
+                        pattern: ^[-A-Za-z0-9_+=,.@]{1,64}$
+                        maxLength: 64
+                        description: Name in the cluster, as the console shows it. The user of an OpenLakeUser is named `NAMESPACE.NAME`.
+                      requestsPerSecond:
+                        type: integer
+                        minimum: 1
+                        description: Maximum rate of S3 requests, across all nodes.
+                      bytesPerSecond:
+                        description: Maximum rate of reads plus writes, across all nodes, such as `500Mi`. At least 64Ki.
+                        anyOf:
+                          - type: integer
+                          - type: string
+                        x-kubernetes-int-or-string: true
+                        maxLength: 32
+                    required:
+                      - kind
+                      - name
+                  maxItems: 256
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - kind
+                    - name
+                  description: Rate limits of users, roles and buckets of any namespace, which no tenant can lift. Removing an entry lifts its limit.
                 encryption:
                   type: object
                   properties:
@@ -1799,6 +1851,9 @@ spec:
                       minimum: 1
                       maximum: 86400
                       description: Interval at which nodes deliver buffered log records to buckets, including server access logs. Defaults to 60.
+                    userMetrics:
+                      type: boolean
+                      description: Whether the metrics of each node name its 20 busiest users and roles. Anyone who can reach the admin port can read them. Defaults to `false`. A change restarts no pod.
                     websiteDomains:
                       type: array
                       items:
@@ -3284,6 +3339,21 @@ spec:
                     description: An IAM policy document, as a JSON string or as YAML.
                   maxItems: 10
                   description: Additional IAM policies. Allowed only in the cluster's namespace, because they can grant any permission.
+                rateLimit:
+                  type: object
+                  properties:
+                    requestsPerSecond:
+                      type: integer
+                      minimum: 1
+                      description: Maximum rate of S3 requests, across all nodes.
+                    bytesPerSecond:
+                      description: Maximum rate of reads plus writes, across all nodes, such as `500Mi`. At least 64Ki.
+                      anyOf:
+                        - type: integer
+                        - type: string
+                      x-kubernetes-int-or-string: true
+                      maxLength: 32
+                  description: Rate limit of the user, for all their keys together. An administrator's lower rate takes precedence.
                 secretName:
                   type: string
                   pattern: ^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$

@@ -24,6 +24,9 @@ export const CONFIG_NEWS = `${GROUP}/config-news`;
 /** On the resource, set by an administrator to status.rollout.id: restart nodes even if writes stop meanwhile. */
 export const APPROVE_ROLLOUT = `${GROUP}/approve-rollout`;
 
+/** On the resource: the buckets whose limit `spec.rateLimits` has set, separated by spaces (tenants/limits/buckets.ts). */
+export const LIMITED_BUCKETS: string = `${GROUP}/rate-limited-buckets`;
+
 /** On the identity Secret: the id of its cluster. */
 export const CLUSTER_ID_LABEL = `${GROUP}/cluster-id`;
 

@@ -7,6 +7,7 @@ import { type Link, LinkOptionError, readLinkOptions } from '../../node/text/lin
 import { readSize, SIZE_FORMS } from '../../node/text/size.ts';
 import { readDateTime } from '../../node/text/time.ts';
 import { type BucketSpec, type LinkSpec, NOT_FOR_CACHES, ONLY_FOR_BACKUPS } from './bucket.ts';
+import { checkRateLimit } from './rate-limit.ts';
 
 type LifecycleRule = NonNullable<BucketSpec['lifecycle']>[number];
 
@@ -24,6 +25,7 @@ export function checkBucketRules(name: string, spec: BucketSpec): readonly Probl
       expected: `a valid bucket name (${nameProblem})`,
     }),
     ...unless(readSize(quota?.maxBytes ?? 0) !== undefined, { path: 'spec.quota.maxBytes', value: quota?.maxBytes, expected: SIZE_FORMS }),
+    ...checkRateLimit('spec.rateLimit', spec.rateLimit),
     ...checkCache(spec),
     ...checkLinkSpec(spec),
     ...checkLock(spec),

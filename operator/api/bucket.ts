@@ -5,6 +5,7 @@ import { EVICTIONS, GUARDS, LINK_MODES, MAX_EXPIRATION_DAYS, PROOFS } from '../.
 import { GROUP } from './cluster.ts';
 import { Strings } from './pod.ts';
 import { SIZE_PATTERN } from './quantity.ts';
+import { RateLimitField } from './rate-limit.ts';
 import { RemoteBucket, RemoteName } from './remotes.ts';
 import { ClusterReference, PolicyDocument, TENANT_VERSION, tenantStatus } from './tenant.ts';
 
@@ -245,6 +246,7 @@ export const BucketSpecSchema = Type.Object(
         { ...closed, description: 'Quota of the bucket. `{}`: no limits.' },
       ),
     ),
+    rateLimit: Type.Optional(RateLimitField('Rate limit of the bucket, for all users but the root user together. `{}`: no limit.')),
     etag: Type.Optional(
       Type.Enum(['md5', 'crc64'], {
         description: 'ETag algorithm of new objects: `md5`, or `crc64`, which takes less CPU. Existing objects keep their ETags.',

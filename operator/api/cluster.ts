@@ -12,6 +12,7 @@ import { LabelSelector } from './label-selector.ts';
 import { PodSettings } from './pod.ts';
 import { Pool } from './pool.ts';
 import { SIZE_PATTERN } from './quantity.ts';
+import { ClusterRateLimits } from './rate-limit.ts';
 import { Rebalance } from './rebalance.ts';
 import { Remotes } from './remotes.ts';
 import { Replacement } from './replacement.ts';
@@ -257,6 +258,7 @@ export const SpecSchema = Type.Object(
       },
       { ...closed, default: {} },
     ),
+    rateLimits: Type.Optional(ClusterRateLimits),
     encryption: Encryption,
     remotes: Type.Optional(Remotes),
     service: Service,

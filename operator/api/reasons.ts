@@ -254,6 +254,7 @@ const table = {
   BucketStillLinked: { place: 'Bucket', impact: 'the bucket and the resource remain; deleting objects may delete them at the remote' },
   BucketsMissing: { place: 'User', endedBy: 'waiting', impact: 'the user gains no access to the listed buckets' },
   PolicyRefused: { place: 'User', impact: 'the previous policy or grants remain, with each new Deny that is valid' },
+  RateLimitRefused: { place: 'User', impact: 'the previous rate limit remains; the rest of the spec is applied' },
   SecretTaken: { place: 'User', impact: 'no access key is created; the Secret is not modified' },
   BucketCreated: { place: 'Event', impact: 'none' },
   BucketDeleted: { place: 'Event', impact: 'none: the bucket was empty' },
@@ -268,6 +269,9 @@ const table = {
   PrincipalNotFound: { place: 'Event', impact: 'the statement allows and denies nothing to that name until the user exists' },
   UserLeft: { place: 'Event', impact: "the user and their access keys remain on the deleted cluster's drives" },
   UserLockedOut: { place: 'Event', impact: 'the user has no permissions, and their access keys are inactive' },
+  UserRetained: { place: 'Event', impact: 'the user has no access keys and no permissions, and keeps the rate limit' },
+  RateLimitChanged: { place: 'Event', impact: 'none: the limit matches `spec.rateLimits`' },
+  RateLimitNotApplied: { place: 'Event', impact: 'the user, role or bucket keeps its previous limit; the operator retries' },
   KeysMade: { place: 'Event', impact: 'pods that start from now on get the new access key' },
   KeysEnded: { place: 'Event', impact: 'requests signed with the old access key are rejected' },
 } as const satisfies Readonly<Record<string, Entry>>;

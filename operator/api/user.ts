@@ -1,6 +1,7 @@
 /** The OpenLakeUser resource: an IAM user, their bucket permissions, and the Secret with their access key. */
 import { Type } from 'typebox';
 import { GROUP } from './cluster.ts';
+import { RateLimitField } from './rate-limit.ts';
 import { ClusterReference, PolicyDocument, TENANT_VERSION, tenantStatus } from './tenant.ts';
 
 export const USER_KIND = 'OpenLakeUser';
@@ -36,6 +37,9 @@ export const UserSpecSchema = Type.Object(
         maxItems: 10,
         description: "Additional IAM policies. Allowed only in the cluster's namespace, because they can grant any permission.",
       }),
+    ),
+    rateLimit: Type.Optional(
+      RateLimitField("Rate limit of the user, for all their keys together. An administrator's lower rate takes precedence."),
     ),
     secretName: Type.Optional(
       Type.String({

@@ -88,6 +88,7 @@ function uniqueEntries(cluster: OpenLakeCluster): Problem[] {
     ...pools.map((pool, index) => ({ path: `spec.pools[${index}].nodes.names`, field: '', entries: pool.nodes.names ?? [] })),
     { path: 'spec.transport.rdma.resources', field: '', entries: cluster.spec.transport.rdma.resources ?? [] },
     { path: 'spec.remotes', field: '.name', entries: (cluster.spec.remotes ?? []).map(({ name }) => name) },
+    { path: 'spec.rateLimits', field: '', entries: (cluster.spec.rateLimits ?? []).map(({ kind, name }) => `${kind} ${name}`) },
     { path: 'spec.replacement.members', field: '.id', entries: (cluster.spec.replacement?.members ?? []).map(({ id }) => id) },
   ];
   return lists.flatMap(({ path, field, entries }) =>

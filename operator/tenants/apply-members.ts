@@ -1,7 +1,8 @@
 /**
  * Applies the buckets and users of a cluster to its storage:
  *
- *     revoke access -> create buckets, apply their settings -> the rest of the access plan -> for each resource: its link, or its keys
+ *     revoke access -> create buckets, apply their settings -> the rest of the access plan -> rate limits
+ *     -> for each resource: its link, or its keys
  *
  * Settings come before a policy, which may forbid to change them.
  */
@@ -15,6 +16,7 @@ import { releaseManaged } from './bucket/managed-settings.ts';
 import { policyWarnings } from './bucket/omitted-settings.ts';
 import { removeBucket } from './bucket/remove-bucket.ts';
 import type { FoundCluster } from './find-cluster.ts';
+import { beginLimits } from './limits/rate-limits.ts';
 import { type Bucket, conditionOf, type Member, type Outcome } from './members.ts';
 import type { Memory } from './memory.ts';
 import type { ClusterPass } from './pass.ts';
@@ -79,10 +81,12 @@ export async function applyMembers(due: readonly Member[], pass: Pass): Promise<
     // While erasure sets are down, nodes accept no change but the revocation of a key.
     await converge(access, (step) => (finding ? 'keys' in step : step.phase === 'revoke' && step.kind !== 'bucketPolicy'));
     if (finding !== undefined) return async () => ({ ready: finding });
+    const applied = new Set(due.filter((member) => !member.isDeleted && findObstacle(member, pass) === undefined));
+    const applyLimits = await beginLimits([...applied], { ...pass, cluster, storage: connection.storage });
     for (const bucket of due.filter((member) => member.kind === 'bucket')) {
       try {
         if (namespaces.get(bucket.namespace)?.isClosed === true) await releaseManaged(connection.storage, bucket);
-        if (!bucket.isDeleted && findObstacle(bucket, pass) === undefined) begun.set(bucket.key, await beginBucket(passOf(bucket)));
+        if (applied.has(bucket)) begun.set(bucket.key, await beginBucket(passOf(bucket)));
       } catch (error) {
         if (error instanceof NoAnswer) throw error;
         begun.set(bucket.key, { finish: () => Promise.reject(error) });
@@ -92,10 +96,15 @@ export async function applyMembers(due: readonly Member[], pass: Pass): Promise<
       seen.forget('bucket', bucket.storedName);
       seen.identities = undefined;
     }
-    const converged = await converge(access);
+    let converged = await converge(access);
+    const limits = await applyLimits(converged.stored);
+    if (limits.changed) {
+      seen.identities = undefined;
+      converged = await converge(access);
+    }
     memory.noteVerdicts(verdictsOf(pass, converged), dueKeys);
     return async (member) => {
-      if (member.kind === 'user') return await concludeUser(member, { ...pass, ...converged, ...connection, cluster });
+      if (member.kind === 'user') return await concludeUser(member, { ...pass, ...converged, ...connection, cluster, limits });
       if (!member.isDeleted) return await begun.get(member.key)?.finish?.(converged);
       return member.spec.deletionPolicy === 'Delete' ? await removeBucket(passOf(member)) : undefined;
     };
@@ -113,7 +122,8 @@ export async function applyMembers(due: readonly Member[], pass: Pass): Promise<
 function verdictsOf({ members, managers, memory }: Pass, { plan, stored }: Partial<Converged> = {}): ReadonlyMap<string, string> {
   const verdictOf = ({ kind, key, namespace, storedName: name }: Member): unknown => {
     const { lack, isClosed } = memory.namespaces.get(namespace) ?? {};
-    if (kind === 'user') return [lack, isClosed, plan?.users.get(name), [...(stored?.users.get(name)?.policies ?? [])]];
+    const own = stored?.users.get(name);
+    if (kind === 'user') return [lack, isClosed, plan?.users.get(name), [...(own?.policies ?? [])], own?.rateLimits];
     return [lack, isClosed, plan?.buckets.get(name), stored?.buckets.get(name), managers.get(key)?.uid];
   };
   return new Map(members.map((member) => [member.key, JSON.stringify(verdictOf(member))]));

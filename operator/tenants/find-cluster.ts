@@ -59,7 +59,7 @@ function connect({ metadata, spec, status }: OpenLakeCluster, secret: V1Secret |
 export function digestOf({ cluster, connection }: FoundCluster): string {
   const { metadata, spec, status } = cluster ?? {};
   const ready = conditionOf(status, 'Ready');
-  const settings = [spec?.allowedNamespaces, spec?.network.s3Port, spec?.tls];
+  const settings = [spec?.allowedNamespaces, spec?.rateLimits, spec?.network.s3Port, spec?.tls];
   return hashOf([metadata?.uid, settings, ready?.status, ready?.reason, status?.endpoints, status?.config?.hash, connection?.caBundle]);
 }
 

@@ -14,6 +14,8 @@ export class Memory {
   readonly tokens = new Map<string, string>();
   /** When the users are read again, even if no resource is due. */
   sweepAtMs = 0;
+  /** Of the cluster's `spec.rateLimits` with this hash: when all entries are checked again, and the buckets that have got their limit. */
+  limits = { hash: '', checkAtMs: 0, buckets: new Set<string>() };
   #verdicts: ReadonlyMap<string, string> = new Map();
 
   /** After a change of the cluster. */

@@ -12,7 +12,7 @@ const INTRODUCTION = `# Command reference
 The \`--help\` text of every command. \`npm run generate\` writes this page.
 
 \`kubectl openlake\` is the same as [\`openlake kube\`](#openlake-kube). The storage node's image has only the commands \`bench\`, \`bucket\`,
-\`drive\`, \`fabric\`, \`key\`, \`policy\`, \`recover\`, \`remote\`, \`user\` and \`write-off\`; run them with
+\`drive\`, \`fabric\`, \`key\`, \`policy\`, \`recover\`, \`remote\`, \`role\`, \`user\` and \`write-off\`; run them with
 \`kubectl exec POD -- openlake COMMAND\`.
 `;
 

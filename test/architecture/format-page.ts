@@ -89,7 +89,8 @@ Nodes write the records of a format only once the [cluster version](protocol.md#
 | 4 | [\`openlake-lost\`](protocol.md#unrecoverable-versions); further pages of unrecoverable keys; [linked buckets](#linked-buckets) |
 
 From cluster version 7, the records of [small objects](protocol.md#small-objects) have fewer data shards than their set. That is no new format,
-because every record names its own coding.
+because every record names its own coding. Rate limits need that version too: the bucket setting \`rate-limit\`, the field \`rateLimits\` of users
+and roles, and the lines \`requests-per-second\` and \`bytes-per-second\` of their records, which an earlier release would drop.
 
 Earlier releases ignore a drive's [sync point](protocol.md#catching-up), and the records \`cluster-revocations\` and \`revoked/...\` of a
 [revocation](protocol.md#revocation-during-an-outage). They refuse the [layout record](#layout-record) of a pool with a minimal write quorum.

@@ -30,6 +30,7 @@ export const CLUSTER_SAMPLES: readonly object[] = [
       rdmaClientNetworks: ['10.0.0.0/8'],
     },
     allowedNamespaces: { from: 'Selector', selector, complianceLock: 'Deny' },
+    rateLimits: [{ kind: 'User', name: 'a.b', requestsPerSecond: 10, bytesPerSecond: '1Gi' }],
     update: { type: 'OnApproval', availability: 'Readable', maxUnavailable: '25%', minReadySeconds: 1, progressDeadlineSeconds: 60 },
     disruption: { keep: 'Readable', maxUnavailableNodes: 2, guardPod: { resources, labels: strings, annotations: strings } },
     replacement: { automatic: { afterSeconds: 600, maxUnavailableNodes: 1, spareSelector: selector }, members: [] },
@@ -67,6 +68,7 @@ export const CLUSTER_SAMPLES: readonly object[] = [
       accessLog: 'All',
       accessLogBucket: 'logs/all/',
       logDeliverySeconds: 60,
+      userMetrics: true,
       maxConnections: 10_000,
     },
     console: {
@@ -142,6 +144,7 @@ export const BUCKET_SAMPLES: readonly object[] = [
   {
     encryption: { algorithm: 'AES256' },
     quota: { maxBytes: '1Gi', maxObjects: 5 },
+    rateLimit: { requestsPerSecond: 10, bytesPerSecond: '1Gi' },
     etag: 'crc64',
     lifecycle: [
       {
@@ -184,6 +187,7 @@ export const USER_SAMPLES: readonly object[] = [
   {
     buckets: [{ name: 'sample-0', access: 'ReadOnly' }],
     policies: [{ Version: '2012-10-17', Statement: [statement] }],
+    rateLimit: { requestsPerSecond: 10, bytesPerSecond: 65_536 },
     secretName: 'other',
     keys: { rotation: 'a', gracePeriodSeconds: 0 },
   },

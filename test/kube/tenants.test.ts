@@ -292,6 +292,29 @@ describe('buckets and users as resources', () => {
     assert.match((await aws(owner, 's3api', 'get-public-access-block', ...of)).text, /"BlockPublicPolicy": true/);
   });
 
+  test("the cluster's rate limits hold against a team's resources, and end with their entries", async () => {
+    const job: Place = { kind: 'OpenLakeUser', namespace: red, name: 'lister' };
+    const data: Place = { kind: 'OpenLakeBucket', namespace: red, name: 'red-limited' };
+    const says = (place: Place, text: RegExp): Promise<unknown> =>
+      cluster.waitUntil(`${place.name} to report ${text}`, async () => text.test(JSON.stringify(await statusOf(place))));
+    await apply(job, { rateLimit: { requestsPerSecond: 500, bytesPerSecond: '1Gi' } });
+    await apply(data, { rateLimit: { bytesPerSecond: 1_000_000 } });
+    await waitFor(data, 'InForce');
+    const rateLimits = [
+      { kind: 'User', name: `${red}.lister`, requestsPerSecond: 10 },
+      { kind: 'Bucket', name: 'red-limited', bytesPerSecond: '64Ki' },
+    ];
+    const spec = (await cluster.get()).spec;
+    await cluster.apply({ ...spec, rateLimits });
+    await says(job, /10 requests\/s \(OpenLakeCluster\); 500 requests\/s, 1.0 GiB\/s \(OpenLakeUser\)/);
+    await says(data, /an administrator limits this bucket to 64.0 KiB\/s/);
+    await apply(job, {});
+    await says(job, /applies: 10 requests\/s \(OpenLakeCluster\)"/);
+    await cluster.apply(spec);
+    await says(job, /has the access key"/);
+    await waitFor(data, 'InForce');
+  });
+
   test('a user whose finalizer was removed is locked out when their resource is gone', async () => {
     const user: Place = { kind: 'OpenLakeUser', namespace: red, name: 'left' };
     await apply(user, { buckets: [{ name: 'red-data', access: 'ReadOnly' }] });

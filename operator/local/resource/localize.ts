@@ -33,6 +33,8 @@ export function localize(
   if (spec.console.ingress !== undefined) notes.push('console.ingress is ignored: Ingresses exist only on Kubernetes');
   if (oidc?.clientSecretRef !== undefined) notes.push('console.oidc.clientSecretRef is ignored: Secrets exist only on Kubernetes');
   if (storageNetworks !== undefined) notes.push('network.storageNetworks is ignored: all nodes run on this machine');
+  if (spec.rateLimits !== undefined)
+    notes.push("rateLimits is ignored: 'openlake user', 'role' and 'bucket' set the limits of a local cluster");
   if (kms !== undefined) notes.push('encryption.kms is ignored: Secrets exist only on Kubernetes');
   if (credentials.root !== undefined) notes.push('root credentials are generated; Secrets exist only on Kubernetes');
   return {

@@ -127,12 +127,18 @@ function endAccess({ name, namespace, standing, expiredKey }: WantedUser, own: S
   const inactive = own.keys.filter(({ isActive }) => isActive && standing === 'orphan').map(({ id }) => id);
   const steps: Step[] = [];
   if (deleted.length > 0) steps.push({ ...of, kind: 'deleteKeys', keys: deleted });
-  else if (standing === 'deleted') steps.push({ ...of, kind: 'deleteUser', namespace });
+  else if (standing === 'deleted' && !outlivesResource(own)) steps.push({ ...of, kind: 'deleteUser', namespace });
   if (inactive.length > 0) steps.push({ ...of, kind: 'deactivateKeys', keys: inactive });
   // Policies of buckets and roles can name the user, and an administrator can attach others, so it is not enough to remove ours.
-  if ((standing === 'closed' || standing === 'orphan') && !own.policies.has(LOCKOUT_POLICY))
+  const isKept = standing === 'closed' || standing === 'orphan' || (standing === 'deleted' && outlivesResource(own));
+  if (isKept && !own.policies.has(LOCKOUT_POLICY))
     steps.push({ ...of, kind: 'userPolicy', policyName: LOCKOUT_POLICY, document: DENY_ALL });
   return steps;
+}
+
+/** A new user of the name would not have the limit that an administrator has set by a command. */
+export function outlivesResource({ rateLimits }: StoredUser): boolean {
+  return rateLimits?.Administrator !== undefined;
 }
 
 function withoutGrants({ policies }: StoredUser): UserGoal {

@@ -1,5 +1,6 @@
 /** The requests by which the access of a cluster is observed, and the steps of a plan are applied. */
 import { type IamParameters, listMembers, parseResponse } from '../../../node/client/aws-client.ts';
+import { principalLimitsIn } from '../../../node/client/rate-limits.ts';
 import { KEEP_DELETED_PRINCIPALS, NAMESPACE_TAG, RESOURCE_POLICY_PREFIX } from '../../../node/names/namespace-protocol.ts';
 import type { XmlElement } from '../../../node/xml/reader.ts';
 import { unless } from '../../kube/errors.ts';
@@ -11,14 +12,16 @@ export async function readIdentities(storage: StorageClient, accessKey: string):
   const [account = ''] = parseResponse(await storage.iam('GetUser')).texts('UserId');
   const filter = { 'Filter.member.1': 'User', 'Filter.member.2': 'Role' };
   const users = new Map<string, StoredUser>();
+  const roles = new Map<string, Pick<StoredUser, 'rateLimits'>>();
   const principals = new Set([accessKey]);
   for (const entity of await listMembers(storage.iam, 'GetAccountAuthorizationDetails', filter)) {
     const [name, arn = ''] = [entity.text('UserName'), entity.text('Arn')];
     principals.add(arn).add(entity.text('UserId') ?? entity.text('RoleId') ?? '');
-    if (name === undefined) principals.add(`role/${entity.text('RoleName')}`);
+    if (name === undefined) roles.set(entity.text('RoleName') ?? '', { rateLimits: principalLimitsIn(entity) });
     else users.set(name, readUser(entity, arn));
   }
-  return { account, users, principals };
+  for (const name of roles.keys()) principals.add(`role/${name}`);
+  return { account, users, roles, principals };
 }
 
 function readUser(user: XmlElement, arn: string): StoredUser {
@@ -31,6 +34,7 @@ function readUser(user: XmlElement, arn: string): StoredUser {
     namespace: new Map(list('Tags', 'Key', 'Value')).get(NAMESPACE_TAG),
     policies: new Map(policies.map(([name, document]) => [name, decodeURIComponent(document)])),
     keys: list('AccessKeyMetadata', 'AccessKeyId', 'Status').map(([id, status]) => ({ id, isActive: status === 'Active' })),
+    rateLimits: principalLimitsIn(user),
   };
 }
 

@@ -1,5 +1,6 @@
 /** What the plan of a cluster's access is made from, and the steps that it consists of. */
 import type { AwsError } from '../../../node/client/aws-client.ts';
+import type { RateLimits } from '../../../node/text/rate-limit.ts';
 import type { BucketAccess } from '../user/access-policy.ts';
 
 export type WantedBucket = {
@@ -35,11 +36,13 @@ export type StoredUser = {
   /** The inline policies that the operator writes, by name. */
   readonly policies: ReadonlyMap<string, string>;
   readonly keys: readonly { readonly id: string; readonly isActive: boolean }[];
+  readonly rateLimits?: RateLimits;
 };
 
 export type Identities = {
   readonly account: string;
   readonly users: ReadonlyMap<string, StoredUser>;
+  readonly roles?: ReadonlyMap<string, Pick<StoredUser, 'rateLimits'>>;
   /** ARNs and unique IDs of users and roles, the names of roles after `role/`, and the operator's access key. */
   readonly principals: ReadonlySet<string>;
 };

@@ -7,8 +7,11 @@
  */
 import { AwsError } from '../../../node/client/aws-client.ts';
 import { hasReason } from '../../../node/client/error-reasons.ts';
+import { lacksRateLimits, RATE_LIMIT_SETTING, readBucketLimitRequest, withoutListing } from '../../../node/client/rate-limits.ts';
+import { NO_RATE_LIMIT_SUPPORT } from '../../../node/text/rate-limit.ts';
 import { hashOf } from '../../desired/hash.ts';
 import { unless } from '../../kube/errors.ts';
+import { whyListed } from '../limits/listed.ts';
 import { hasCode, type StorageClient } from '../storage-client.ts';
 import { type BucketPass, clientOf, removalWarning } from './bucket-pass.ts';
 import { complianceProblem } from './compliance-lock.ts';
@@ -17,7 +20,7 @@ import { isEmpty, type WantedSetting } from './wanted-settings.ts';
 
 export type SettingResult = {
   readonly field: string;
-  /** `restricted`: refused because of an administrator's setting. `held`: the change was not sent. */
+  /** `restricted`: refused because of an administrator's setting. `held`: the change has to wait. */
   readonly state: 'applied' | 'refused' | 'restricted' | 'held';
   /** For the status, which keeps recording that the resource applied a setting while a change of it is rejected or held back. */
   readonly mark: string | undefined;
@@ -28,6 +31,8 @@ export type SettingResult = {
 export async function applySetting(pass: BucketPass, setting: WantedSetting): Promise<SettingResult> {
   const { field, parameter, document } = setting;
   const [storage, mark] = [clientOf(pass), pass.bucket.status.settings?.[field]];
+  const listed = field === 'rateLimit' ? whyListed(pass.cluster, pass.name) : undefined;
+  if (listed !== undefined) return { field, state: 'restricted', mark, message: listed };
   try {
     const found = await readSetting(storage, pass.name, parameter);
     if (isMarkOf(mark, document, found)) return { field, state: 'applied', mark: markOf(document, found) };
@@ -44,6 +49,7 @@ export async function applySetting(pass: BucketPass, setting: WantedSetting): Pr
     return noteWritten(pass, setting, await readSetting(storage, pass.name, parameter));
   } catch (error) {
     if (!isRefusal(error)) throw error;
+    if (field === 'rateLimit' && lacksRateLimits(error)) return { field, state: 'held', mark, message: NO_RATE_LIMIT_SUPPORT };
     return { field, state: hasReason(error, 'SetByAdministrator') ? 'restricted' : 'refused', mark, message: error.message };
   }
 }
@@ -78,6 +84,8 @@ export function readIfAllowed({ storage, name }: BucketPass, parameter: string):
 
 /** The setting as the cluster returns it; empty if the bucket has none. */
 export async function readSetting(storage: StorageClient, bucket: string, parameter: string): Promise<string> {
+  if (parameter === RATE_LIMIT_SETTING)
+    return withoutListing((await unless([isUnset, lacksRateLimits], storage.s3(readBucketLimitRequest(bucket)))) ?? '');
   const document = (await unless([isUnset], storage.s3({ method: 'GET', path: `/${bucket}`, query: parameter }))) ?? '';
   // The usage of a cache changes constantly, and is no drift.
   return parameter === 'cache' ? document.replace(/<Usage>.*<\/Usage>/s, '') : document;

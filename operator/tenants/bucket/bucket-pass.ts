@@ -1,4 +1,5 @@
 /** What the steps of a pass over one bucket share. All of them may throw AwsError and NoAnswer. */
+import { RATE_LIMIT_SETTING } from '../../../node/client/rate-limits.ts';
 import { APPLIED_SETTINGS, ON_BEHALF_OF } from '../../../node/names/namespace-protocol.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { PlannedEvent } from '../../plan/actions.ts';
@@ -22,13 +23,19 @@ export type BucketPass = {
   readonly record: (event: PlannedEvent) => void;
 };
 
+/** The protected settings whose names differ from those of their fields. */
+const SETTINGS: ReadonlyMap<string, string> = new Map([
+  ['objectLock', 'object-lock'],
+  ['rateLimit', RATE_LIMIT_SETTING],
+]);
+
 /**
  * Requests for other namespaces name the namespace that they act for, and nodes reject those that would lift an administrator's restriction
  * (node/s3/namespace/protected-settings.ts). All changes of settings are marked as the operator's, or nodes would refuse them as drift.
  */
 export function clientOf({ storage, isHome, bucket: { namespace, status } }: BucketPass): StorageClient {
   const fields = Object.keys(status.settings ?? {});
-  const applied = fields.map((field) => (field === 'objectLock' ? 'object-lock' : field)).filter((setting) => /^[-a-z]+$/.test(setting));
+  const applied = fields.map((field) => SETTINGS.get(field) ?? field).filter((setting) => /^[-a-z]+$/.test(setting));
   const parameters = [...(isHome ? [] : [`${ON_BEHALF_OF}=${namespace}`]), `${APPLIED_SETTINGS}=${applied.join('.')}`];
   const s3: StorageClient['s3'] = ({ query, ...request }) =>
     storage.s3(isHome && query === undefined ? request : { ...request, query: [query ?? [], parameters].flat().join('&') });

@@ -17,7 +17,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
 export async function completeSpec(pass: BucketPass): Promise<CompleteSpec> {
   const { spec } = pass.bucket;
   if (spec.omittedSettings !== 'Remove') return spec;
-  const common = { encryption: {}, cors: [], tags: {}, policy: {} };
+  const common = { encryption: {}, rateLimit: {}, cors: [], tags: {}, policy: {} };
   if (spec.cache !== undefined) return { ...common, ...spec };
   // An empty value would enable Object Lock. Where it is enabled, that removes the default retention.
   const isLocked = spec.objectLock === undefined && Boolean(await readIfAllowed(pass, PARAMETERS.objectLock));
@@ -38,6 +38,8 @@ export async function findRetained(pass: BucketPass): Promise<readonly string[]>
     const found = await readIfAllowed(pass, parameter);
     // A bucket without an ETag setting reports the default one.
     const isSet = (text: string): boolean => (field === 'versioning' ? text.includes('<Status>') : !isMarkOf(marks[field], '', text));
+    // An administrator's limit has replaced the resource's.
+    if (field === 'rateLimit' && found !== undefined && !wasApplied(marks[field], found)) continue;
     if (found === undefined ? field in marks : found !== '' && isSet(found)) retained.push(field);
   }
   return retained;

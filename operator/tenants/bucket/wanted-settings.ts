@@ -3,6 +3,7 @@
  *
  * An empty value deletes its setting. omitted-settings.ts decides about those that the spec omits.
  */
+import { RATE_LIMIT_ROOT, RATE_LIMIT_SETTING } from '../../../node/client/rate-limits.ts';
 import { readCacheAge, readCacheSize } from '../../../node/text/cache-limits.ts';
 import { readSize } from '../../../node/text/size.ts';
 import { renderElement, type XmlContent } from '../../../node/xml/writer.ts';
@@ -19,6 +20,7 @@ export const PARAMETERS = {
   objectLock: 'object-lock',
   encryption: 'encryption',
   quota: 'quota',
+  rateLimit: RATE_LIMIT_SETTING,
   etag: 'etagConfiguration',
   lifecycle: 'lifecycle',
   cors: 'cors',
@@ -30,7 +32,7 @@ export const PARAMETERS = {
 export type CompleteSpec = Omit<BucketSpec, 'etag'> & { readonly etag?: BucketSpec['etag'] | 'none' };
 
 export function wantedSettings(spec: CompleteSpec): readonly WantedSetting[] {
-  const { cache, versioning, objectLock, encryption, quota, etag, lifecycle, cors, tags, policy } = spec;
+  const { cache, versioning, objectLock, encryption, quota, rateLimit, etag, lifecycle, cors, tags, policy } = spec;
   const status = versioning ?? (objectLock && 'Enabled');
   const documents: Readonly<Record<string, string | undefined>> = {
     cache: cache && renderElement('CacheConfiguration', cacheLimits(cache)),
@@ -38,6 +40,7 @@ export function wantedSettings(spec: CompleteSpec): readonly WantedSetting[] {
     objectLock: objectLock && lockDocument(objectLock),
     encryption: encryption && encryptionDocument(encryption),
     quota: quota && quotaDocument(quota),
+    rateLimit: rateLimit && rateLimitDocument(rateLimit),
     etag: etag && (etag === 'none' ? '' : renderElement('ETagConfiguration', { Algorithm: etag.toUpperCase() })),
     lifecycle: lifecycle && rulesDocument('LifecycleConfiguration', 'Rule', lifecycle.map(lifecycleRule)),
     cors: cors && rulesDocument('CORSConfiguration', 'CORSRule', cors.map(corsRule)),
@@ -62,6 +65,12 @@ function quotaDocument({ maxBytes, maxObjects }: NonNullable<BucketSpec['quota']
   // The cluster reports an amount that is too large.
   const limits = { MaxBytes: maxBytes && (readSize(maxBytes) ?? maxBytes), MaxObjects: maxObjects };
   return (maxBytes ?? maxObjects) === undefined ? '' : renderElement('QuotaConfiguration', limits);
+}
+
+function rateLimitDocument({ requestsPerSecond, bytesPerSecond }: NonNullable<BucketSpec['rateLimit']>): string {
+  // The cluster parses the size, and refuses one that is out of range.
+  const rates = { RequestsPerSecond: requestsPerSecond, BytesPerSecond: bytesPerSecond };
+  return (requestsPerSecond ?? bytesPerSecond) === undefined ? '' : renderElement(RATE_LIMIT_ROOT, rates);
 }
 
 function lockDocument({ mode, days, years }: NonNullable<BucketSpec['objectLock']>): string {

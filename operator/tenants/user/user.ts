@@ -1,20 +1,25 @@
 /** What is left of an OpenLakeUser after the access plan: the Secret with their access key, and the status. */
 import { AwsError, parseResponse } from '../../../node/client/aws-client.ts';
 import { LOCKOUT_POLICY } from '../../../node/names/namespace-protocol.ts';
+import { describeLimits } from '../../../node/text/rate-limit.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { UserStatus } from '../../api/user.ts';
 import { type Finding, no, yes } from '../../plan/conditions.ts';
 import type { Converged } from '../access/converge.ts';
-import type { UserVerdict } from '../access/plan.ts';
+import { outlivesResource, type UserVerdict } from '../access/plan.ts';
 import { changeUser } from '../access/requests.ts';
 import type { StoredUser } from '../access/state.ts';
 import type { Connection } from '../find-cluster.ts';
+import type { AppliedLimits } from '../limits/rate-limits.ts';
 import { keyOf, type Member, type Outcome, type User } from '../members.ts';
 import type { ClusterPass } from '../pass.ts';
 import { readKeysSecret, secretOf, writeKeysSecret } from './keys-secret.ts';
 import { type KeysPlan, planKeys } from './plan-keys.ts';
 
-type UserPass = ClusterPass & Converged & Connection & { readonly cluster: OpenLakeCluster };
+type UserPass = ClusterPass & Converged & Connection & { readonly cluster: OpenLakeCluster; readonly limits: AppliedLimits };
+
+/** The end of an upgrade brings no pass of its own. */
+const LIMIT_RETRY_MS = 30_000;
 
 /** For a deleted resource whose cluster was deleted too. */
 export function abandonUser({ about, storedName, status }: Member, { record }: ClusterPass): undefined {
@@ -26,7 +31,7 @@ export function abandonUser({ about, storedName, status }: Member, { record }: C
 export async function concludeUser(user: User, pass: UserPass): Promise<Outcome<UserStatus> | undefined> {
   const [{ plan, stored }, userName] = [pass, user.storedName];
   const [own, verdict, failure] = [stored.users.get(userName), plan.users.get(userName), stored.failures.get(`user/${userName}`)];
-  if (user.isDeleted && own?.namespace !== user.namespace) return undefined;
+  if (user.isDeleted && (own?.namespace !== user.namespace || (failure === undefined && retain(user, own, pass)))) return undefined;
   if (own !== undefined && own.namespace !== user.namespace) {
     const message = `user ${userName} already exists and was not created by a resource in the namespace ${user.namespace}`;
     return { ready: no('NameTaken', `${message}: rename the resource, or delete that user`), isStalled: true, status: {} };
@@ -34,11 +39,27 @@ export async function concludeUser(user: User, pass: UserPass): Promise<Outcome<
   if (own === undefined || verdict === undefined || user.isDeleted || failure !== undefined)
     throw failure ?? new AwsError({ status: 503, code: 'ServiceUnavailable', message: `the change of user ${userName} is not complete` });
   const waitsForKeys = !verdict.mayHaveKeys && (own.policies.has(LOCKOUT_POLICY) || !own.keys.some(({ isActive }) => isActive));
-  const keys = waitsForKeys ? { ready: yes('InForce'), status: user.status } : await applyKeys(user, own, pass);
+  const keys: Outcome<UserStatus> = waitsForKeys ? { ready: yes('InForce'), status: user.status } : await applyKeys(user, own, pass);
   const shortfall = findShortfall(user, { ...verdict, isWaiting: verdict.isWaiting || waitsForKeys }, pass);
-  const ready = keys.ready.status === true ? (shortfall ?? keys.ready) : keys.ready;
-  const isStalled = ready.reason !== 'InForce' && ready.reason !== 'BucketsMissing';
-  return { ...keys, ready, isStalled, status: { ...keys.status, userName, arn: own.arn } };
+  const unlimited = pass.limits.findings.get(user.key);
+  const ready = keys.ready.status === true ? (shortfall ?? unlimited ?? withLimits(keys.ready, own)) : keys.ready;
+  const isStalled = !['InForce', 'BucketsMissing', 'StorageUnavailable'].includes(ready.reason);
+  const retry = unlimited?.reason === 'NodesTooOld' && { requeueAfterMs: Math.min(LIMIT_RETRY_MS, keys.requeueAfterMs ?? LIMIT_RETRY_MS) };
+  return { ...keys, ...retry, ready, isStalled, status: { ...keys.status, userName, arn: own.arn } };
+}
+
+/** Whether the deletion of a resource is complete although its user remains. */
+function retain({ about, storedName: name }: User, own: StoredUser, { record }: UserPass): boolean {
+  if (!outlivesResource(own) || own.keys.length > 0) return false;
+  const message = `user ${name} is retained without access, because an administrator has set their rate limit: 'openlake user ${name} --delete' deletes them`;
+  record(about, { type: 'Warning', reason: 'UserRetained', message });
+  return true;
+}
+
+/** A tenant learns here that an administrator has limited its user. */
+function withLimits(ready: Finding, { rateLimits = {} }: StoredUser): Finding {
+  const limits = describeLimits(rateLimits);
+  return limits === '' ? ready : { ...ready, message: `${ready.message}. Rate limits, of which the lowest applies: ${limits}` };
 }
 
 /** What could not be granted. */

@@ -38,6 +38,7 @@ type ClusterChange = {
   readonly notReady?: string;
   readonly reason?: Reason;
   readonly remotes?: readonly object[];
+  readonly rateLimits?: readonly object[];
   /** Besides Ready. */
   readonly conditions?: readonly object[];
 };
@@ -154,23 +155,24 @@ function portOf({ config }: NodeProcess): number {
 function putCluster(
   { store }: FakeKube,
   node: NodeProcess,
-  { notReady, reason, remotes, conditions = [], ...allowedNamespaces }: ClusterChange & { readonly from: string },
+  { notReady, reason, remotes, rateLimits, conditions = [], ...allowedNamespaces }: ClusterChange & { readonly from: string },
 ): void {
   const ready = { type: 'Ready', status: notReady === undefined ? 'True' : 'False', reason, message: notReady ?? '' };
-  const { metadata } = store.put(
-    { collection: `/apis/openlake.dev/v1alpha1/namespaces/${HOME}/openlakeclusters`, name: 'lake' },
-    {
-      metadata: { namespace: HOME, name: 'lake' },
-      spec: {
-        region: node.config.cluster.region,
-        network: { s3Port: portOf(node) },
-        allowedNamespaces,
-        remotes,
-        service: { accessLogBucket: 'audit/all/' },
-      },
-      status: { members: [{ address: '127.0.0.1', state: 'Serving' }], conditions: [ready, ...conditions] },
+  const place = { collection: `/apis/openlake.dev/v1alpha1/namespaces/${HOME}/openlakeclusters`, name: 'lake' };
+  // An apply keeps the annotations of others.
+  const { annotations = {} } = store.get(place)?.metadata ?? {};
+  const { metadata } = store.put(place, {
+    metadata: { namespace: HOME, name: 'lake', annotations },
+    spec: {
+      region: node.config.cluster.region,
+      network: { s3Port: portOf(node) },
+      allowedNamespaces,
+      remotes,
+      rateLimits,
+      service: { accessLogBucket: 'audit/all/' },
     },
-  );
+    status: { members: [{ address: '127.0.0.1', state: 'Serving' }], conditions: [ready, ...conditions] },
+  });
   const owner = { apiVersion: 'openlake.dev/v1alpha1', kind: 'OpenLakeCluster', name: 'lake', uid: metadata?.uid ?? '' };
   store.put(
     { collection: `/api/v1/namespaces/${HOME}/secrets`, name: 'lake-config' },

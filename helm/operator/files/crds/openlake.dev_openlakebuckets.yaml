@@ -155,6 +155,21 @@ spec:
                       minimum: 0
                       description: Maximum number of objects.
                   description: "Quota of the bucket. `{}`: no limits."
+                rateLimit:
+                  type: object
+                  properties:
+                    requestsPerSecond:
+                      type: integer
+                      minimum: 1
+                      description: Maximum rate of S3 requests, across all nodes.
+                    bytesPerSecond:
+                      description: Maximum rate of reads plus writes, across all nodes, such as `500Mi`. At least 64Ki.
+                      anyOf:
+                        - type: integer
+                        - type: string
+                      x-kubernetes-int-or-string: true
+                      maxLength: 32
+                  description: "Rate limit of the bucket, for all users but the root user together. `{}`: no limit."
                 etag:
                   type: string
                   enum:
