@@ -8,13 +8,14 @@ import { OWN_NETWORK } from '../support/own-network.ts';
 import { enterNetworkNamespace } from './network.ts';
 import { oneOf } from './option-values.ts';
 import { DIES_WITH_PARENT, exitCodeOf } from './processes.ts';
+import { CLIENT_PROCESSOR, pin, SERVER_PROCESSOR } from './processor-time.ts';
 import { RUNS } from './sharing/runs.ts';
 import { createTeams } from './sharing/teams.ts';
 
 const HELP = `Usage: npm run bench:sharing -- [OPTIONS]
 
-Lets two users load the same node, with 12 + 4 on eight nodes of one core each. It needs root. Each run starts a new cluster, and takes up
-to two minutes:
+Lets two users load the same node, with 12 + 4 on eight nodes of one core each. The nodes share one CPU, and the users have another. It
+needs root. Each run starts a new cluster, and takes up to two minutes:
 
   listings       single requests beside 64 listings
   slow-uploads   GETs and PUTs beside 40 uploads of 512 KiB/s each
@@ -46,7 +47,8 @@ function say(text: string): void {
 
 async function runOne(run: string, addon: string | undefined): Promise<void> {
   console.log(`\n${run}`);
-  const under = [...DIES_WITH_PARENT, 'env', ...(addon === undefined ? [] : [`OPENLAKE_DATA_PLANE=${addon}`])];
+  const variables = addon === undefined ? [] : [`OPENLAKE_DATA_PLANE=${addon}`];
+  const under = [...DIES_WITH_PARENT, 'taskset', '-c', String(SERVER_PROCESSOR), 'env', ...variables];
   await using cluster = await startSlowCluster({ blockDevices: run === 'drives', under });
   const teams = await createTeams(cluster.member(0).config);
   using busy = teams.busy;
@@ -73,6 +75,7 @@ async function main(): Promise<number> {
     return 1;
   }
   process.env[OWN_NETWORK] = 'yes';
+  pin(process.pid, CLIENT_PROCESSOR);
   const { runs, addon } = options;
   return await exitCodeOf(say, async () => {
     for (const run of runs) await runOne(run, addon);

@@ -4,15 +4,12 @@
 //! not per event. The queue stays short: `openlake_node` limits requests, there is one result for each call that JavaScript
 //! makes, and notices are rare.
 
-mod requests;
-
 use crate::link_status::{LinkReport, RawStep};
 use crate::status::EngineStatus;
 use napi_derive::napi;
 use openlake_http::unknown_outcome;
 use openlake_node::{ControlMessage, ControlPlane, Done, LayoutRead, NoticeKind};
 use openlake_object::{BucketReport, BucketSettings, DeleteMarker, ObjectInfo, PartInfo, PartList, StoreError};
-use requests::Requests;
 use std::sync::{Arc, Mutex, PoisonError};
 
 /// Notifies JavaScript that the queue is not empty.
@@ -145,7 +142,6 @@ pub struct Batch {
 #[derive(Default)]
 struct Inner {
     batch: Batch,
-    requests: Requests<Asked>,
     is_woken: bool,
 }
 
@@ -163,23 +159,16 @@ impl Queue {
             wake,
         })
     }
-    /// All that came since the last call, except requests whose turn has not come. Only JavaScript's thread calls this.
+    /// All that came since the last call. Only JavaScript's thread calls this.
     pub fn take(&self) -> Batch {
         let mut inner = self.inner.lock().unwrap_or_else(PoisonError::into_inner);
-        let mut batch = std::mem::take(&mut inner.batch);
-        batch.messages.extend(inner.requests.take_turn());
-        let has_more = !inner.requests.is_empty();
-        inner.is_woken = has_more;
-        drop(inner);
-        if has_more {
-            (self.wake)();
-        }
-        batch
+        inner.is_woken = false;
+        std::mem::take(&mut inner.batch)
     }
-    fn push(&self, append: impl FnOnce(&mut Inner)) {
+    fn push(&self, append: impl FnOnce(&mut Batch)) {
         let must_wake = {
             let mut inner = self.inner.lock().unwrap_or_else(PoisonError::into_inner);
-            append(&mut inner);
+            append(&mut inner.batch);
             !std::mem::replace(&mut inner.is_woken, true)
         };
         if must_wake {
@@ -190,22 +179,11 @@ impl Queue {
 
 impl ControlPlane for Queue {
     fn ask(&self, id: u64, message: ControlMessage) {
-        let user = match &message {
-            ControlMessage::Request(request, _) => Some(request.user),
-            _ => None,
-        };
-        let asked = Asked { id, message };
-        self.push(|inner| {
-            let ready = match user {
-                Some(user) => inner.requests.offer(user, asked, openlake_io::blocking::now()),
-                None => Some(asked),
-            };
-            inner.batch.messages.extend(ready);
-        });
+        self.push(|batch| batch.messages.push(Asked { id, message }));
     }
     fn notice(&self, kind: NoticeKind, message: String) {
         let kind = format!("{kind:?}");
-        self.push(|inner| inner.batch.notices.push(Notice { kind, message }));
+        self.push(|batch| batch.notices.push(Notice { kind, message }));
     }
 }
 
@@ -242,7 +220,7 @@ impl Completion {
     fn complete(&mut self, outcome: Result<Payload, Failure>) {
         self.is_finished = true;
         let id = self.id;
-        self.queue.push(|inner| inner.batch.completions.push(Completed { id, outcome }));
+        self.queue.push(|batch| batch.completions.push(Completed { id, outcome }));
     }
 }
 

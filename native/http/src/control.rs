@@ -7,7 +7,6 @@ use crate::message::sub_resources::SUB_RESOURCES;
 use crate::{AbortedResponse, SlowRequest};
 use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
-use openlake_qos::User;
 
 /// An authenticated request for the control plane. Its body was read whole, up to `Limits::control_body_bytes`, and verified.
 #[derive(Clone, Debug)]
@@ -29,8 +28,6 @@ pub struct ControlRequest {
     pub access_key: String,
     /// The caller as `openlake_policy` names it: `root`, `user alice`, `anonymous`.
     pub principal: String,
-    /// In whose turn the request waits.
-    pub user: User,
     /// Set for temporary credentials: the role session name, or empty if no role was assumed.
     pub session: Option<String>,
     /// Set if the control plane has permissions to evaluate, such as one for each key that the body names.

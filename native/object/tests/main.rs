@@ -12,6 +12,7 @@ mod copies;
 mod crowded_keys;
 mod encryption;
 mod etags;
+mod fair_drives;
 mod honest_failures;
 mod lifecycle;
 mod linearizable;

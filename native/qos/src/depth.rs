@@ -1,27 +1,30 @@
-//! Finds the smallest queue depth that keeps the drives as busy as a larger one (fair-shares.md, "Drives").
+//! Finds how many calls a congested server should have in flight (fair-shares.md, "Gates").
 //!
-//! Calls beyond that depth gain nothing in a drive's FIFO, so they can wait by user instead. The controller compares throughput, not
-//! latency: a delay that other nodes cause must not shrink the depth, because that would slow this node's users and help nobody.
+//! The controller tries half or twice the depth, and keeps what raises the product of the users' throughputs (proportional fairness). A
+//! depth beyond the server's parallelism only moves throughput from a user with few calls to one with many, which lowers that product. So
+//! does a depth that leaves the server idle. Latency would be the wrong measure: a delay that other nodes cause must not shrink the depth.
 
+use crate::user::User;
 use openlake_io::Instant;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// With a lower mean latency no queue is worth reordering.
-const CONGESTED: Duration = Duration::from_millis(4);
 const FIRST_DEPTH: u64 = 8;
 const LARGEST_DEPTH: u64 = 1 << 16;
 /// A measurement lasts this long and this many calls, but not longer than the longest interval.
 const INTERVAL: Duration = Duration::from_millis(200);
 const INTERVAL_CALLS: u32 = 100;
 const LONGEST_INTERVAL: Duration = Duration::from_secs(1);
-/// A depth is worth twice another if it gives this much more throughput, in percent.
-const WORTHWHILE_GAIN_PERCENT: u64 = 20;
+/// A depth is worth twice another if it raises the product by this factor.
+const WORTHWHILE_GAIN: f64 = 1.15;
+/// Added to each user's calls in a measurement, so that the chance arrivals of an occasional user decide nothing.
+const DAMPING_CALLS: f64 = 8.0;
 /// Measurements between a failed trial and the next one.
 const REST_INTERVALS: u32 = 4;
 
-/// The depth for the drives that one core calls. It is told only of calls that are made while users compete.
-#[derive(Clone, Debug)]
-pub struct DepthControl {
+/// It is told only of calls that are made while users compete.
+pub(crate) struct DepthControl {
+    congested: Duration,
     is_limiting: bool,
     /// It is kept while there is no limit, so that the next limit need not be searched again.
     depth: u64,
@@ -30,15 +33,14 @@ pub struct DepthControl {
     interval: Interval,
 }
 
-#[derive(Clone, Copy, Debug)]
 enum Phase {
     Resting {
         intervals_left: u32,
     },
-    /// The depth is half or twice the one that gave this throughput.
+    /// The depth is half or twice that of the baseline.
     Trying {
         direction: Direction,
-        baseline: u64,
+        baseline: Interval,
     },
 }
 
@@ -48,18 +50,32 @@ enum Direction {
     Deeper,
 }
 
-#[derive(Clone, Copy, Debug, Default)]
+/// One measurement.
+#[derive(Default)]
 struct Interval {
     began: Option<Instant>,
+    elapsed: Duration,
     calls: u32,
-    work: u64,
+    calls_by_user: BTreeMap<User, u32>,
     latency: Duration,
     has_waiters: bool,
 }
 
-impl Default for DepthControl {
-    fn default() -> DepthControl {
+impl Interval {
+    /// The product of the users' throughputs, relative to that of another measurement.
+    fn gain_over(&self, other: &Interval) -> f64 {
+        let scale = other.elapsed.as_secs_f64() / self.elapsed.as_secs_f64();
+        let calls = |interval: &Interval, user: &User| f64::from(interval.calls_by_user.get(user).copied().unwrap_or(0));
+        let users: BTreeSet<&User> = self.calls_by_user.keys().chain(other.calls_by_user.keys()).collect();
+        let gain = |user| (scale * calls(self, user) + DAMPING_CALLS) / (calls(other, user) + DAMPING_CALLS);
+        users.into_iter().map(gain).product()
+    }
+}
+
+impl DepthControl {
+    pub fn new(congested: Duration) -> DepthControl {
         DepthControl {
+            congested,
             is_limiting: false,
             depth: FIRST_DEPTH,
             phase: Phase::Resting { intervals_left: 0 },
@@ -67,16 +83,17 @@ impl Default for DepthControl {
             interval: Interval::default(),
         }
     }
-}
 
-impl DepthControl {
-    /// The work that each drive may have in flight. `None`: any amount.
+    /// The work that each server may have in flight. `None`: any amount.
     pub fn depth(&self) -> Option<u64> {
         self.is_limiting.then_some(self.depth)
     }
 
     /// Users no longer compete.
     pub fn lift(&mut self) {
+        if self.interval.began.is_none() && !self.is_limiting {
+            return;
+        }
         if let Phase::Trying { direction, .. } = self.phase {
             self.depth = direction.opposite().apply(self.depth);
         }
@@ -91,21 +108,21 @@ impl DepthControl {
     }
 
     /// A call has been answered. `latency` does not include its wait.
-    pub fn note_call(&mut self, work: u64, latency: Duration, now: Instant) {
+    pub fn note_call(&mut self, user: User, latency: Duration, now: Instant) {
         let interval = &mut self.interval;
-        let elapsed = now.since(*interval.began.get_or_insert(now));
+        interval.elapsed = now.since(*interval.began.get_or_insert(now));
         interval.calls += 1;
-        interval.work += work;
+        *interval.calls_by_user.entry(user).or_default() += 1;
         interval.latency += latency;
-        if elapsed >= LONGEST_INTERVAL || elapsed >= INTERVAL && interval.calls >= INTERVAL_CALLS {
+        if interval.elapsed >= LONGEST_INTERVAL || interval.elapsed >= INTERVAL && interval.calls >= INTERVAL_CALLS {
             let ended = std::mem::take(interval);
             self.interval.began = Some(now);
-            self.evaluate(ended, elapsed);
+            self.evaluate(ended);
         }
     }
 
-    fn evaluate(&mut self, interval: Interval, elapsed: Duration) {
-        let is_congested = interval.latency / interval.calls >= CONGESTED;
+    fn evaluate(&mut self, interval: Interval) {
+        let is_congested = interval.latency / interval.calls >= self.congested;
         if !self.is_limiting {
             self.is_limiting = is_congested;
             return;
@@ -113,12 +130,11 @@ impl DepthControl {
         if !is_congested && !interval.has_waiters {
             return self.lift();
         }
-        let throughput = interval.work * 1_000_000 / elapsed.as_micros() as u64;
-        match self.phase {
-            Phase::Resting { intervals_left: 0 } if interval.has_waiters => self.begin_trial(self.next_trial, throughput),
-            Phase::Resting { intervals_left: 0 } => self.begin_trial(Direction::Shallower, throughput),
+        match &self.phase {
+            Phase::Resting { intervals_left: 0 } if interval.has_waiters => self.begin_trial(self.next_trial, interval),
+            Phase::Resting { intervals_left: 0 } => self.begin_trial(Direction::Shallower, interval),
             Phase::Resting { intervals_left } => self.rest(intervals_left - 1),
-            Phase::Trying { direction, baseline } if direction.is_better(baseline, throughput) => self.begin_trial(direction, throughput),
+            Phase::Trying { direction, baseline } if direction.is_better(baseline, &interval) => self.begin_trial(*direction, interval),
             Phase::Trying { direction, .. } => {
                 self.next_trial = direction.opposite();
                 self.depth = self.next_trial.apply(self.depth);
@@ -127,7 +143,7 @@ impl DepthControl {
         }
     }
 
-    fn begin_trial(&mut self, direction: Direction, baseline: u64) {
+    fn begin_trial(&mut self, direction: Direction, baseline: Interval) {
         let depth = direction.apply(self.depth);
         if (1..=LARGEST_DEPTH).contains(&depth) {
             self.depth = depth;
@@ -159,11 +175,10 @@ impl Direction {
     }
 
     /// Whether a step in this direction is kept.
-    fn is_better(self, baseline: u64, throughput: u64) -> bool {
-        let gains = |deep: u64, shallow: u64| deep * 100 >= shallow * (100 + WORTHWHILE_GAIN_PERCENT);
+    fn is_better(self, baseline: &Interval, trial: &Interval) -> bool {
         match self {
-            Direction::Shallower => !gains(baseline, throughput),
-            Direction::Deeper => gains(throughput, baseline),
+            Direction::Shallower => baseline.gain_over(trial) < WORTHWHILE_GAIN,
+            Direction::Deeper => trial.gain_over(baseline) >= WORTHWHILE_GAIN,
         }
     }
 }
@@ -173,10 +188,10 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    /// Clients keep `demand` calls in flight for a minute, at drives that serve `parallel` calls at once in `service` each. Returns the
-    /// median depth, and the throughput as a fraction of the best possible.
-    fn run(demand: u64, parallel: u64, service: Duration) -> (u64, f64) {
-        let (mut control, mut now) = (DepthControl::default(), Instant(0));
+    /// For a minute, a user keeps `demand` calls in flight at a server that serves `parallel` at once in `service` each. Another user gets
+    /// `bystander` instant answers for each `service`. Returns the median depth, and the first user's fraction of its best throughput.
+    fn run(demand: u64, parallel: u64, service: Duration, bystander: u32) -> (u64, f64) {
+        let (mut control, mut now) = (DepthControl::new(Duration::from_millis(4)), Instant(0));
         let (mut depths, mut calls) = (Vec::new(), 0);
         while now < Instant(60_000_000_000) {
             let in_flight = demand.min(control.depth().unwrap_or(demand));
@@ -184,10 +199,16 @@ mod tests {
                 control.note_waiter();
             }
             let busy = in_flight.min(parallel) as u32;
-            now = now.after(service / busy);
-            control.note_call(1, service * in_flight as u32 / busy, now);
+            for _ in 0..busy {
+                now = now.after(service / busy);
+                control.note_call(User::ROOT, service * in_flight as u32 / busy, now);
+            }
+            // It comes once the limit is in place.
+            for _ in 0..control.depth().map_or(0, |_| bystander) {
+                control.note_call(User::ANONYMOUS, Duration::ZERO, now);
+            }
             depths.push(in_flight);
-            calls += 1;
+            calls += busy;
         }
         depths.sort_unstable();
         let best = 60.0 / service.as_secs_f64() * demand.min(parallel) as f64;
@@ -195,8 +216,14 @@ mod tests {
     }
 
     #[test]
-    fn fast_drives_get_no_limit() {
-        assert_eq!(run(16, 8, Duration::from_millis(1)).0, 16);
+    fn a_fast_server_gets_no_limit() {
+        assert_eq!(run(16, 8, Duration::from_millis(1), 0).0, 16);
+    }
+
+    #[test]
+    fn the_many_quick_calls_of_one_user_do_not_hide_what_another_loses() {
+        let (_, efficiency) = run(64, 64, Duration::from_millis(10), 500);
+        assert!(efficiency > 0.75, "efficiency {efficiency}");
     }
 
     proptest! {
@@ -204,13 +231,13 @@ mod tests {
 
         #[test]
         fn the_depth_is_near_the_parallelism_and_costs_little(parallel in 1..64_u64, service_ms in 5..20_u64) {
-            let (depth, efficiency) = run(1_000, parallel, Duration::from_millis(service_ms));
+            let (depth, efficiency) = run(1_000, parallel, Duration::from_millis(service_ms), 0);
             prop_assert!(depth <= 2 * parallel && efficiency > 0.75, "depth {depth}, efficiency {efficiency}");
         }
 
         #[test]
         fn a_delay_that_others_cause_does_not_shrink_the_depth(demand in 16..200_u64) {
-            let (_, efficiency) = run(demand, u64::MAX, Duration::from_millis(20));
+            let (_, efficiency) = run(demand, u64::MAX, Duration::from_millis(20), 0);
             prop_assert!(efficiency > 0.75, "efficiency {efficiency}");
         }
     }

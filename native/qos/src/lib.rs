@@ -3,9 +3,10 @@
 //! ```text
 //! limiter         the rate limit of a user or a bucket on this node
 //!   token_bucket    one limit of requests or bytes
-//! semaphore       a capacity that users wait for
-//!   fair_queue      the order of all waiting
-//! depth           how many calls a drive gets at once while users compete
+//! gate            lets users wait in front of a congested drive or control plane
+//!   depth           how many calls that gets at once
+//!   semaphore       a capacity that users wait for
+//!     fair_queue      the order of all waiting
 //! user            whose work it is, and whether several users are active
 //! ```
 
@@ -13,14 +14,15 @@
 
 mod depth;
 mod fair_queue;
+mod gate;
 mod limiter;
 mod semaphore;
 mod token_bucket;
 mod user;
 
-pub use depth::DepthControl;
 pub use fair_queue::FairQueue;
+pub use gate::{Gate, Passage};
 pub use limiter::{Limiter, RateLimit, Reservation, Unit};
 pub use semaphore::{FairSemaphore, Permit};
 pub use token_bucket::{Demand, Share};
-pub use user::{Contention, User};
+pub use user::User;

@@ -27,7 +27,7 @@ impl User {
 
 /// Tells whether more than one user has been active recently.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Contention {
+pub(crate) struct Contention {
     last: Option<(User, Instant)>,
     until: Instant,
 }

@@ -81,7 +81,6 @@ pub(crate) async fn forward_with_notes<O: Objects>(
         body,
         access_key: request.access_key.clone(),
         principal: request.caller.principal().to_string(),
-        user: request.caller.user(),
         session: request
             .is_temporary
             .then(|| request.caller.session_name().unwrap_or_default().to_owned()),

@@ -106,7 +106,6 @@ pub(crate) async fn post_object<O: Objects>(
         body: Bytes::new(),
         access_key: access_key.clone().unwrap_or_default(),
         principal: caller.principal().to_string(),
-        user: caller.user(),
         session: None,
         terms: None,
     };

@@ -16,13 +16,13 @@ use futures_util::future::LocalBoxFuture;
 use openlake_http::{AbortedResponse, Control, ControlReply, ControlRequest, KeyUse, NoReply, SlowRequest};
 use openlake_io::{Instant, LineOutput, Runtime};
 use openlake_object::{Requester, Stalls, current_user, has_client_gone};
-use openlake_qos::{FairSemaphore, Permit};
+use openlake_qos::{FairSemaphore, Gate, Passage, Permit};
 use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
 use std::pin::pin;
 use std::rc::Rc;
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 /// Requests that wait for a reply, for each core and in all. The control plane answers that many in well under a second.
@@ -34,8 +34,10 @@ const QUEUED_PER_CORE: usize = 3840;
 /// Queue timeouts without any reply and with replies.
 const QUEUED_WITHOUT_REPLY: Duration = Duration::from_secs(3);
 const QUEUED: Duration = Duration::from_secs(30);
-/// A listing that takes longer waits for a slow drive or a remote, and must not keep others from running.
-const LISTING_COUNTED_FOR: Duration = Duration::from_millis(500);
+/// A request that takes longer waits for a slow drive or a remote. It keeps only its place, so that others can run.
+const COUNTED_FOR: Duration = Duration::from_millis(500);
+/// The mean latency of requests from which the control plane counts as congested.
+const CONGESTED: Duration = Duration::from_millis(1);
 /// A long garbage collection takes less.
 const SILENCE: Duration = Duration::from_secs(2);
 /// How long a request waits for a control plane that hangs.
@@ -59,6 +61,7 @@ pub(crate) struct ControlShared {
     pub stalls: Arc<Stalls>,
     places: Arc<FairSemaphore>,
     listings: Arc<FairSemaphore>,
+    gate: Mutex<Gate<()>>,
     slow_requests: LogLimit,
     /// Separate, so that clients that hang up cannot hide a failure of the node.
     aborted_by_clients: LogLimit,
@@ -77,11 +80,15 @@ impl ControlShared {
             stalls: Arc::new(Stalls::new(cores + 1)),
             places: FairSemaphore::new(WAITING_PER_NODE.min(cores * WAITING_PER_CORE) as u64),
             listings: FairSemaphore::new(listing_capacity(cores)),
+            gate: Mutex::new(Gate::new(CONGESTED)),
             slow_requests: LogLimit::default(),
             aborted_by_clients: LogLimit::default(),
             aborted_by_node: LogLimit::default(),
             access_log: OnceLock::new(),
         }
+    }
+    fn gate(&self) -> MutexGuard<'_, Gate<()>> {
+        self.gate.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -159,12 +166,9 @@ impl ControlPort {
         self.check_heartbeat();
         self.runtime.now().since(self.seen.get().1) < SILENCE
     }
-    /// Queues until the calling task's user gets a permit. `began`: when the request first queued.
-    async fn acquire(&self, semaphore: &Arc<FairSemaphore>, weight: u64, began: Instant) -> Result<Permit, NoReply> {
-        if !self.is_alive() {
-            return Err(NoReply::Busy);
-        }
-        let mut waiter = match semaphore.acquire(current_user(), weight) {
+    /// Returns a permit, after queueing for it if necessary. `began`: when the request first queued.
+    async fn await_permit(&self, acquired: Result<Permit, oneshot::Receiver<Permit>>, began: Instant) -> Result<Permit, NoReply> {
+        let mut waiter = match acquired {
             Ok(permit) => return Ok(permit),
             Err(_) if self.queued.get() >= QUEUED_PER_CORE => return Err(NoReply::Busy),
             Err(waiter) => waiter,
@@ -195,33 +199,50 @@ impl ControlPort {
         (self.core << 32) | sequence
     }
     async fn ask_within_limits(&self, message: ControlMessage) -> Result<ControlReply, NoReply> {
-        let began = self.runtime.now();
-        let max_keys = match &message {
-            ControlMessage::Request(request, _) => request.max_listed_keys(),
-            _ => None,
-        };
-        match max_keys {
-            Some(max_keys) => self.ask_listing(message, max_keys, began).await,
-            None => self.ask_in_turn(message, began).await,
+        if !self.is_alive() {
+            return Err(NoReply::Busy);
         }
-    }
-    async fn ask_listing(&self, message: ControlMessage, max_keys: u64, began: Instant) -> Result<ControlReply, NoReply> {
-        let user = current_user();
-        let permit = self.acquire(&self.shared.listings, self.page_sizes.weight(user, max_keys), began);
-        let permit = permit.await?;
-        let mut asked = pin!(self.ask_in_turn(message, began));
-        let early = self.runtime.timeout(LISTING_COUNTED_FOR, &mut asked).await;
-        drop(permit);
-        let reply = match early {
-            Ok(reply) => reply?,
-            Err(_) => asked.await?,
+        let (user, began) = (current_user(), self.runtime.now());
+        let ControlMessage::Request(request, _) = &message else {
+            let _place = self.await_permit(self.shared.places.acquire(user, 1), began).await?;
+            return self.ask_now(message).await;
         };
-        self.page_sizes.note_reply(user, reply.body.len());
+        let listing_weight = request.max_listed_keys().map(|max_keys| self.page_sizes.weight(user, max_keys));
+        let listing = match listing_weight {
+            Some(weight) => Some(self.await_permit(self.shared.listings.acquire(user, weight), began).await?),
+            None => None,
+        };
+        let passage = self.shared.gate().enter(user, (), self.runtime.now());
+        let turn = self.await_turn(&passage, began).await?;
+        let _place = self.await_permit(self.shared.places.acquire(user, 1), began).await?;
+        let sent = self.runtime.now();
+        let reply = self.ask_with_permits(message, [listing, turn]).await?;
+        if !matches!(passage, Passage::Free) {
+            self.shared.gate().note_answer(user, sent, self.runtime.now());
+        }
+        if listing_weight.is_some() {
+            self.page_sizes.note_reply(user, reply.body.len());
+        }
         Ok(reply)
     }
-    async fn ask_in_turn(&self, message: ControlMessage, began: Instant) -> Result<ControlReply, NoReply> {
-        let _permit = self.acquire(&self.shared.places, 1, began).await?;
-        self.ask_now(message).await
+    async fn await_turn(&self, passage: &Passage, began: Instant) -> Result<Option<Permit>, NoReply> {
+        let Passage::Limited(semaphore) = passage else { return Ok(None) };
+        let acquired = semaphore.acquire(current_user(), 1);
+        if acquired.is_err() {
+            self.shared.gate().note_waiter();
+        }
+        self.await_permit(acquired, began).await.map(Some)
+    }
+    /// Asks, and gives the permits back when the reply comes or is late.
+    async fn ask_with_permits(&self, message: ControlMessage, permits: [Option<Permit>; 2]) -> Result<ControlReply, NoReply> {
+        let mut asked = pin!(self.ask_now(message));
+        if permits.iter().any(Option::is_some)
+            && let Ok(reply) = self.runtime.timeout(COUNTED_FOR, &mut asked).await
+        {
+            return reply;
+        }
+        drop(permits);
+        asked.await
     }
     pub(super) async fn ask_now(&self, message: ControlMessage) -> Result<ControlReply, NoReply> {
         let id = self.next_id();

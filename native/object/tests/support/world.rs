@@ -6,7 +6,7 @@ use super::acceptor::Acceptor;
 use super::describe::{describe_answer, describe_request};
 use link::NodeSlots;
 use openlake_drive::{Answer, Ballot, Key, Record, Request, Space};
-use openlake_io::Runtime;
+use openlake_io::{Instant, Runtime};
 use openlake_object::{BucketView, LocalSlot, NodeState, Store, StoreOptions, TouchedListener};
 use openlake_peer::{Clock, ClusterLayout, Fence, Fences, NodeAddress, Port, SetLayout, SlotId, SlotPlace};
 use std::cell::{Cell, RefCell};
@@ -45,6 +45,9 @@ pub struct World {
     deaf: RefCell<Vec<u32>>,
     slow: RefCell<HashMap<u8, Duration>>,
     answer_delay: RefCell<HashMap<u32, Duration>>,
+    /// If it is not zero, each drive serves one call after another, and takes this long for each.
+    pub service_time: Cell<Duration>,
+    busy_until: RefCell<HashMap<SlotId, Instant>>,
     behind: RefCell<HashMap<u32, Duration>>,
     randomness: Cell<u64>,
     pub calls: Cell<u64>,
@@ -117,6 +120,8 @@ impl World {
             deaf: RefCell::default(),
             slow: RefCell::default(),
             answer_delay: RefCell::default(),
+            service_time: Cell::default(),
+            busy_until: RefCell::default(),
             behind: RefCell::default(),
             randomness: Cell::new(seed.wrapping_mul(0x2545_f491_4f6c_dd1d) | 1),
             calls: Cell::new(0),

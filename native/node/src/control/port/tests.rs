@@ -2,7 +2,7 @@
 
 use super::*;
 use futures_util::FutureExt;
-use futures_util::future::join_all;
+use futures_util::future::{Either, join_all, select};
 use openlake_io::{SimOptions, SimWorld};
 use openlake_object::RequestAccount;
 use openlake_qos::User;
@@ -31,7 +31,6 @@ fn request() -> ControlRequest {
         body: Default::default(),
         access_key: String::new(),
         principal: String::new(),
-        user: User::NODE,
         session: None,
         terms: None,
     }
@@ -136,6 +135,30 @@ fn a_listing_passes_those_of_a_busy_user() {
         let page = Duration::from_millis(10);
         let (_, waited, ()) = futures_util::join!(busy, other, answer_all(&runtime, &port, &asked, page, 65));
         assert!(waited <= 6 * page, "{waited:?}");
+    });
+}
+
+#[test]
+fn two_users_share_a_saturated_control_plane_whatever_their_connections() {
+    with_port(async |runtime, port, asked| {
+        let (start, end) = [2, 6].map(|seconds| runtime.now().after(Duration::from_secs(seconds))).into();
+        let replies_of = async |user: &str, connections: usize| {
+            let connection = async |_| {
+                let mut replies = 0;
+                while runtime.now() < end {
+                    list(&port, user, true).await.expect("it is answered");
+                    replies += u32::from(runtime.now() >= start);
+                }
+                replies
+            };
+            join_all((0..connections).map(connection)).await.iter().sum::<u32>()
+        };
+        let users = pin!(async { futures_util::join!(replies_of("other", 4), replies_of("busy", 64)) });
+        let work = pin!(answer_all(&runtime, &port, &asked, Duration::from_micros(500), usize::MAX));
+        let Either::Left(((few, many), _)) = select(users, work).await else {
+            unreachable!("the control plane does not end")
+        };
+        assert!(3 * few.min(many) >= few + many && few + many >= 7_500, "{few} and {many}");
     });
 }
 

@@ -17,6 +17,16 @@ pub struct NodeSlots {
     pub node: u32,
 }
 
+impl NodeSlots {
+    /// Queues a call at its drive, and returns how long it takes until that has served it.
+    fn time_in_queue(&self, slot: SlotId) -> Duration {
+        let (now, mut drives) = (self.world.runtime.now(), self.world.busy_until.borrow_mut());
+        let busy_until = drives.entry(slot).or_default();
+        *busy_until = now.max(*busy_until).after(self.world.service_time.get());
+        busy_until.since(now)
+    }
+}
+
 impl Slots for NodeSlots {
     fn layout(&self) -> Arc<ClusterLayout> {
         self.world.layout.clone()
@@ -40,7 +50,7 @@ impl Slots for NodeSlots {
         let faults = world.faults.get();
         let slow = world.slow.borrow().get(&slot.slot).copied().unwrap_or_default();
         let answer_delay = world.answer_delay.borrow().get(&self.node).copied().unwrap_or_default();
-        let (there, back) = (world.delay() + slow, world.delay() + answer_delay);
+        let (there, back) = (world.delay() + slow + self.time_in_queue(slot), world.delay() + answer_delay);
         let (lose_request, lose_answer) = (world.happens(faults.lose_request), world.happens(faults.lose_answer));
         let far = world.clone();
         // Delivery does not depend on the caller: it may have given up long before.
