@@ -1,12 +1,17 @@
 /** The overview of a real cluster while nodes fail and return, and of a recorded one with 256 nodes. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { TagUserCommand } from '@aws-sdk/client-iam';
+import { CreateBucketCommand, DeleteBucketCommand, ListObjectsV2Command } from '@aws-sdk/client-s3';
 import type { Locator, Page } from 'playwright-core';
 import { type ClusterStatus, STATUS_ACTION } from '../../node/cluster-api/contract.ts';
 import { STATUS_POLL_MS } from '../../node/console/public-settings.ts';
+import { NAMESPACE_TAG } from '../../node/names/namespace-protocol.ts';
 import { assess } from '../../node/overview/assess.ts';
+import { openlake } from '../cluster/cluster.ts';
 import { healthyCluster, withMember } from '../node/overview/observations.ts';
-import { assertAccessible, needsChromium, sharedConsole } from './browser.ts';
+import { assertAccessible, needsChromium, sharedConsole, type Tab } from './browser.ts';
 import { recordedStatus } from './recorded-states.ts';
 import { isCall, replay } from './replay.ts';
 
@@ -15,6 +20,7 @@ const MAX_POLLS = Math.floor(5000 / STATUS_POLL_MS);
 
 const rig = sharedConsole();
 const verdict = (page: Page): Locator => page.getByRole('status', { name: 'Cluster health' });
+const panelOf = ({ page }: Tab): Locator => page.getByRole('region', { name: 'Busiest users and buckets' });
 const nodeCard = (page: Page, name: string): Locator =>
   page.getByRole('list', { name: 'Nodes' }).getByRole('listitem').filter({ hasText: name });
 
@@ -129,6 +135,56 @@ test('without the permission, the page names it and causes no failing request', 
   await using tab = await rig().signIn('/overview', await rig().createUser('guest', []));
   await tab.page.getByText(STATUS_ACTION).waitFor();
   await assertAccessible(tab.page);
+});
+
+test(
+  'a runaway lister shows with its OpenLakeUser, then with its limit and refusals, and vanishes when it ends',
+  needsChromium,
+  async () => {
+    const { cluster, s3, iam, s3As, createUser, signIn } = rig();
+    await s3.send(new CreateBucketCommand({ Bucket: 'crawl' }));
+    const lister = s3As(await createUser('search.indexer', [{ Action: 's3:ListBucket', Resource: '*' }]));
+    await iam.send(new TagUserCommand({ UserName: 'search.indexer', Tags: [{ Key: NAMESPACE_TAG, Value: 'search' }] }));
+    await using tab = await signIn('/overview');
+    await using guest = await signIn('/overview', await createUser('watcher', [{ Action: 'openlake:*', Resource: '*' }]));
+    const row = panelOf(tab).getByRole('row').filter({ hasText: 'search.indexer' });
+
+    const ending = new AbortController();
+    const listing = (async () => {
+      while (!ending.signal.aborted) await Promise.allSettled([lister.send(new ListObjectsV2Command({ Bucket: 'crawl' })), sleep(50)]);
+    })();
+    try {
+      await row.getByText('OpenLakeUser search/indexer').waitFor();
+      assert.equal(await row.getByRole('link').getAttribute('href'), '/access/users/search.indexer');
+      await panelOf(guest).getByRole('link', { name: 'crawl' }).waitFor();
+      await panelOf(guest).getByText('iam:ListUsers').waitFor();
+      assert.doesNotMatch(await guest.page.getByRole('main').innerText(), /indexer/);
+
+      assert.equal((await openlake(['user', 'search.indexer', '--requests-per-second', '1'], cluster.env)).code, 0);
+      await row.getByText('1 request/s').waitFor();
+      await row.getByRole('cell').nth(4).getByText(/\d\/s/).waitFor();
+      await waitHealthy(tab.page);
+      await assertAccessible(tab.page);
+    } finally {
+      ending.abort();
+      await listing;
+    }
+    await s3.send(new DeleteBucketCommand({ Bucket: 'crawl' }));
+    await panelOf(tab).waitFor({ state: 'detached' });
+  },
+);
+
+test('the busiest users can be sorted, and their names stay text', needsChromium, async () => {
+  const status = recordedStatus(4, 'healthy');
+  assert.ok(status.load !== undefined);
+  const users = status.load.users.map((user) => (user.kind === 'role' ? { ...user, name: '<img src=x>\u202e' } : user));
+  await using tab = await rig().signIn('/overview');
+  await replay(tab.page, 'GetClusterStatus', { ...status, load: { ...status.load, users } });
+  const table = tab.page.getByRole('table', { name: 'Users' });
+  const first = table.getByRole('row').nth(1);
+  await first.getByText('120 requests/s').waitFor();
+  await table.getByRole('button', { name: 'Write' }).click();
+  await first.getByText('role/<img src=x>\\u202e').waitFor();
 });
 
 test('on a dark, narrow screen, 256 nodes are one tab stop, and the filters find those with problems', needsChromium, async () => {
