@@ -33,6 +33,15 @@ async function measure(clients: readonly RawClient[], send: (client: RawClient) 
   return { perSecond: (1000 * successes) / MEASURE_MS, refusals };
 }
 
+function named({ refusals }: Measured): string[] {
+  return [...new Set(refusals.map(({ status, code, headers }) => `${status} ${code} ${headers[LIMIT_HEADER]}`))];
+}
+
+/** Of the response to a GET that offers a direct transfer. */
+async function lengthOf([client]: readonly RawClient[], path: string): Promise<number | undefined> {
+  return (await client?.send('GET', path, { headers: { 'x-openlake-direct': '1' } }))?.body.length;
+}
+
 test('limits hold for the whole cluster', async (context) => {
   await using cluster = await fourNodes();
   using stack = new DisposableStack();
@@ -79,9 +88,6 @@ test('limits hold for the whole cluster', async (context) => {
   });
 
   await context.test('a refusal names its limit, and bytes are paced instead', () => {
-    const named = ({ refusals }: Measured): string[] => [
-      ...new Set(refusals.map(({ status, code, headers }) => `${status} ${code} ${headers[LIMIT_HEADER]}`)),
-    ];
     assert.deepEqual(named(userRequests), ['503 SlowDown user-requests']);
     assert.deepEqual(named(bucketRequests), ['503 SlowDown bucket-requests']);
     assert.match(String(userRequests.refusals[0]?.body), /40 requests per second/);
@@ -95,8 +101,6 @@ test('limits hold for the whole cluster', async (context) => {
   });
 
   await context.test('there is no shard map under a byte limit', async () => {
-    const lengthOf = async ([client]: readonly RawClient[], path: string): Promise<number | undefined> =>
-      (await client?.send('GET', path, { headers: { 'x-openlake-direct': '1' } }))?.body.length;
     assert.ok(Number(await lengthOf(carol, '/free/large')) < SMALL_BYTES);
     assert.deepEqual([await lengthOf(carol, '/few-bytes/large'), await lengthOf(bob, '/free/large')], [2 ** 21, 2 ** 21]);
   });
