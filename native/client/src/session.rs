@@ -67,6 +67,7 @@ pub(crate) struct Session {
     pub(crate) expects_large: AtomicBool,
     prober: Prober,
     has_seen_request_id: AtomicBool,
+    has_seen_rate_limit: AtomicBool,
     identity: Mutex<Option<Identity>>,
     /// Buckets outside the configured region.
     regions: Mutex<HashMap<String, String>>,
@@ -91,6 +92,7 @@ impl Session {
             expects_large: AtomicBool::new(false),
             prober,
             has_seen_request_id: AtomicBool::new(false),
+            has_seen_rate_limit: AtomicBool::new(false),
             identity: Mutex::default(),
             regions: Mutex::default(),
         }
@@ -215,7 +217,8 @@ impl Session {
         let pacing = Pacing::new(request, &inquire, self.config.waits_for_rate_limits.then_some(self.config.timeout));
         let note = &mut |response: &Response<'_>| pacing.note_response(response.rate_limit().is_some());
         let excuse: Excuse<'_> = &|wait| pacing.excuses_silence(wait);
-        let excuse = Some(excuse);
+        // A client that does not wait gives up either way, so it adds no request to an outage unless a limit is likely.
+        let excuse = (self.config.waits_for_rate_limits || self.has_seen_rate_limit.load(Ordering::Relaxed)).then_some(excuse);
         self.send_noting(Wait { excuse, ..wait }, target, request, note, read)
     }
 
@@ -251,6 +254,9 @@ impl Session {
         let result = started.and_then(|(mut connection, head, is_sent)| {
             let mut response = Response::new(head, &mut connection, wait);
             note(&response);
+            if response.rate_limit().is_some() {
+                self.has_seen_rate_limit.store(true, Ordering::Relaxed);
+            }
             let result = self.check_status(request, &mut response).and_then(|()| read(&mut response));
             let is_intact = is_sent && !result.as_ref().is_err_and(|error| error.status == 0);
             if is_intact && response.finish() {
