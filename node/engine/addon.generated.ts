@@ -859,6 +859,15 @@ export type RawDeletion = {
   readonly version?: string | undefined;
 };
 
+/** The use of a limit of requests or of bytes. */
+export type RawDemand = {
+  /** For the whole cluster. */
+  readonly limitPerSecond: number;
+  readonly used: number;
+  /** A request was refused or had to wait, so a larger share would have been used. */
+  readonly isThrottled: boolean;
+};
+
 /** A key in which a bucket and its remote differ. */
 export type RawDifference = {
   readonly key: string;
@@ -918,15 +927,6 @@ export type RawLink = {
   readonly remoteExpirations: readonly RawExpiration[];
 };
 
-/** A change of a version's legal hold or retention. */
-export type RawLockChange = {
-  /** If present, only the legal hold changes. */
-  readonly legalHold?: boolean | undefined;
-  /** Mode and date of the new retention. Empty: the retention is removed. */
-  readonly retention: readonly string[];
-  readonly bypassesGovernance: boolean;
-};
-
 /** The S3 requests of a user or a bucket. Bytes count while they move, and requests when they end. */
 export type RawLoad = {
   readonly kind: 'user' | 'bucket';
@@ -943,29 +943,13 @@ export type RawLoad = {
   readonly bytesPerSecondLimit?: number | undefined;
 };
 
-/** The use of a limit of requests or of bytes. */
-export type RawDemand = {
-  /** For the whole cluster. */
-  readonly limitPerSecond: number;
-  readonly used: number;
-  /** A request was refused or had to wait, so a larger share would have been used. */
-  readonly isThrottled: boolean;
-};
-
-/** The use of the rate limit of a user or a bucket. */
-export type RawRateDemand = {
-  readonly kind: 'user' | 'bucket';
-  readonly name: string;
-  readonly requests?: RawDemand | undefined;
-  readonly bytes?: RawDemand | undefined;
-};
-
-/** This node's fractions of the rate limit of a user or a bucket. */
-export type RawRateShare = {
-  readonly kind: 'user' | 'bucket';
-  readonly name: string;
-  readonly requests: number;
-  readonly bytes: number;
+/** A change of a version's legal hold or retention. */
+export type RawLockChange = {
+  /** If present, only the legal hold changes. */
+  readonly legalHold?: boolean | undefined;
+  /** Mode and date of the new retention. Empty: the retention is removed. */
+  readonly retention: readonly string[];
+  readonly bypassesGovernance: boolean;
 };
 
 /** A delete marker. */
@@ -1006,6 +990,22 @@ export type RawQuery = {
   readonly delimiter: Buffer;
   readonly after: Buffer;
   readonly limit: number;
+};
+
+/** The use of the rate limit of a user or a bucket. */
+export type RawRateDemand = {
+  readonly kind: 'user' | 'bucket';
+  readonly name: string;
+  readonly requests?: RawDemand | undefined;
+  readonly bytes?: RawDemand | undefined;
+};
+
+/** This node's fractions of the rate limit of a user or a bucket. */
+export type RawRateShare = {
+  readonly kind: 'user' | 'bucket';
+  readonly name: string;
+  readonly requests: number;
+  readonly bytes: number;
 };
 
 /** The request of a client. */
@@ -1297,12 +1297,6 @@ export type WriteOffConfig = {
 
 /** A running engine. After `release` every call is refused. */
 export type NativeEngine = {
-  /** What each user and bucket has done on this node since the last call. Those without any load are left out. */
-  takeLoad(): readonly RawLoad[];
-  /** The use of each rate limit on this node since the last call. Limits without any demand are left out. */
-  takeRateDemands(): readonly RawRateDemand[];
-  /** Replaces this node's shares of all rate limits. Those that are not listed get the fraction `idleShare`. */
-  setRateShares(idleShare: number, shares: readonly RawRateShare[]): void;
   /**
    * Links a bucket, or changes the options of its link. `isForced`: older objects may replace newer ones at the remote, and a changed
    * endpoint is accepted.
@@ -1422,6 +1416,12 @@ export type NativeEngine = {
   completeRevocation(call: number, token: string): void;
   /** Opens and closes listeners, and moves peer connections without losing requests. Fails if a listener cannot be opened. */
   setStorageNetwork(call: number, config: StorageNetworkConfig): void;
+  /** What each user and bucket has done on this node since the last call. Those without any load are left out. */
+  takeLoad(): readonly RawLoad[];
+  /** The use of each rate limit on this node since the last call. Limits without any demand are left out. */
+  takeRateDemands(): readonly RawRateDemand[];
+  /** Replaces this node's shares of all rate limits. Those that are not listed get the fraction `idleShare`. */
+  setRateShares(idleShare: number, shares: readonly RawRateShare[]): void;
 };
 
 export type NativeModule = {
