@@ -8,7 +8,7 @@ use futures_util::FutureExt;
 use futures_util::future::{Either, select};
 use openlake_drive::{Answer, Request};
 use openlake_io::Instant;
-use openlake_peer::CallError;
+use openlake_peer::{CallError, Urgency};
 use std::cell::Cell;
 use std::pin::pin;
 use std::rc::Rc;
@@ -73,7 +73,9 @@ impl Fetches {
     /// The next answer. `None`: it is time to ask others, or the operation's time is up.
     pub async fn next(&mut self, operation: &Operation, hedge_delay: Duration) -> Option<Reply> {
         let reply = self.next_within(operation, hedge_delay).await;
-        if reply.is_some() || operation.coordinator.allows_hedge() {
+        // Only the reads that count against the budget wait for it. A cache has no other slot to ask, and takes a late answer for a miss.
+        let is_budgeted = operation.urgency() != Urgency::Healing && operation.target().properties().has_redundancy;
+        if reply.is_some() || !is_budgeted || operation.coordinator.allows_hedge() {
             return reply;
         }
         // If more are late than others could replace, this node is probably the cause. They are awaited until they time out.
