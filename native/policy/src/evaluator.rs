@@ -6,6 +6,8 @@ use crate::statement::{Policy, PolicyDecision};
 
 /// No policy denies these to the root user, who can therefore always repair a bucket policy. In lower case.
 pub const ROOT_ONLY_ACTIONS: [&str; 3] = ["s3:getbucketpolicy", "s3:putbucketpolicy", "s3:deletebucketpolicy"];
+/// No policy denies these to the root user either, or a tenant could keep an administrator from limiting its bucket.
+const RATE_LIMIT_ACTIONS: [&str; 2] = ["s3:getbucketratelimit", "s3:putbucketratelimit"];
 
 /// The policies of a resource: a bucket's policy, ACL and public access block, or a role's trust policy.
 #[derive(Debug, Default)]
@@ -73,7 +75,7 @@ pub enum Decision {
 impl Policies<'_> {
     pub fn evaluate(&self, request: &AccessRequest<'_>) -> Decision {
         let is_root = request.principal == Principal::Root;
-        if is_root && ROOT_ONLY_ACTIONS.contains(&request.action) {
+        if is_root && (ROOT_ONLY_ACTIONS.contains(&request.action) || RATE_LIMIT_ACTIONS.contains(&request.action)) {
             return Decision::Allow;
         }
         let resource = self

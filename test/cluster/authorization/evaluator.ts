@@ -35,6 +35,8 @@ export type Principal = {
 
 /** The root user cannot lock themselves out of these (S3 API reference, PutBucketPolicy). */
 export const POLICY_ACTIONS = ['s3:GetBucketPolicy', 's3:PutBucketPolicy', 's3:DeleteBucketPolicy'];
+/** Nor out of these, so that a tenant's policy cannot keep them from limiting its bucket. */
+const RATE_LIMIT_ACTIONS = ['s3:GetBucketRateLimit', 's3:PutBucketRateLimit'];
 
 export function isAllowed(principal: Principal, permission: Permission, resourcePolicy: readonly Statement[]): boolean {
   const context = { ...principal.context, ...permission.context };
@@ -42,7 +44,7 @@ export function isAllowed(principal: Principal, permission: Permission, resource
     policy.filter((one) => names(one, principal) && covers(one, permission) && holds(one, context)).map(({ Effect }) => Effect);
   const granted = [...effects(principal.identityPolicy), ...effects(resourcePolicy)];
   const session = principal.sessionPolicy === undefined ? ['Allow'] : effects(principal.sessionPolicy);
-  if (principal.type === 'Account') return POLICY_ACTIONS.includes(permission.action) || !granted.includes('Deny');
+  if (principal.type === 'Account') return [...POLICY_ACTIONS, ...RATE_LIMIT_ACTIONS].includes(permission.action) || !granted.includes('Deny');
   return ![...granted, ...session].includes('Deny') && granted.includes('Allow') && session.includes('Allow');
 }
 
