@@ -30,7 +30,7 @@ export const SHARES = [
   },
   {
     name: 'cluster',
-    folders: ['node', ':!node/console/app', `:!${STATEMENTS}`, ...below('native', 'addon', 'folder', 'http', 'node', 'object', 'policy')],
+    folders: ['node', ':!node/console/app', `:!${STATEMENTS}`, ...below('native', 'addon', 'folder', 'http', 'node', 'object', 'policy', 'qos')],
   },
   {
     name: 'release-build',

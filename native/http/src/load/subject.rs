@@ -18,7 +18,7 @@ pub enum SubjectKind {
     Bucket,
 }
 
-/// It is made anew when its record changes.
+/// It is replaced when its record changes.
 pub(crate) struct Subject {
     pub kind: SubjectKind,
     /// A bucket's name, or a principal such as `user alice`.

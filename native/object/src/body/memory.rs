@@ -9,8 +9,6 @@
 
 mod readers;
 
-pub(crate) use readers::Reader;
-
 use crate::body::lease::{Client, MemoryLease, MemoryLeases};
 use crate::requester::account::{MemoryWait, current_user};
 use futures_channel::oneshot;
@@ -85,6 +83,31 @@ enum Usage {
     Need(Flow),
     Span(User),
     SpanAhead(User),
+}
+
+/// Counts a reader among those that share the memory for spans, until it is dropped.
+pub(crate) struct Reader {
+    budget: Rc<BodyBudget>,
+    user: User,
+}
+
+impl Reader {
+    pub fn join(budget: &Rc<BodyBudget>, user: User) -> Reader {
+        budget.readers.borrow_mut().add_reader(user);
+        let budget = budget.clone();
+        Reader { budget, user }
+    }
+    /// Its share of the memory that spans have or can get.
+    pub fn share_bytes(&self) -> usize {
+        let room = self.budget.room_for_spans();
+        self.budget.readers.borrow().share_of_reader(self.user, room)
+    }
+}
+
+impl Drop for Reader {
+    fn drop(&mut self) {
+        self.budget.readers.borrow_mut().remove_reader(self.user);
+    }
 }
 
 impl BodyBudget {

@@ -1,9 +1,7 @@
 //! Divides the memory for spans equally among the users who read, and a user's part among its readers.
 
-use super::BodyBudget;
 use foldhash::HashMap;
 use openlake_qos::User;
-use std::rc::Rc;
 
 /// The readers of one core, and the memory of their spans.
 #[derive(Default)]
@@ -22,6 +20,12 @@ impl Readers {
     pub fn span_bytes(&self) -> usize {
         self.span_bytes
     }
+    pub fn add_reader(&mut self, user: User) {
+        self.change(user, |own| own.readers += 1);
+    }
+    pub fn remove_reader(&mut self, user: User) {
+        self.change(user, |own| own.readers -= 1);
+    }
     pub fn add_span(&mut self, user: User, bytes: usize) {
         self.span_bytes += bytes;
         self.change(user, |own| own.span_bytes += bytes);
@@ -39,7 +43,7 @@ impl Readers {
         (self.span_bytes + room) / self.by_user.len().max(1)
     }
     /// What the other users hold is not lent, but the rest of their shares is.
-    fn share_of_reader(&self, user: User, room: usize) -> usize {
+    pub fn share_of_reader(&self, user: User, room: usize) -> usize {
         let own = self.of(user);
         self.share_of_user(room).max(own.span_bytes + room) / own.readers.max(1)
     }
@@ -52,30 +56,5 @@ impl Readers {
         if *own == OfUser::default() {
             self.by_user.remove(&user);
         }
-    }
-}
-
-/// Counts a reader among those that share the memory for spans, until it is dropped.
-pub(crate) struct Reader {
-    budget: Rc<BodyBudget>,
-    user: User,
-}
-
-impl Reader {
-    pub fn join(budget: &Rc<BodyBudget>, user: User) -> Reader {
-        budget.readers.borrow_mut().change(user, |own| own.readers += 1);
-        let budget = budget.clone();
-        Reader { budget, user }
-    }
-    /// Its share of the memory that spans have or can get.
-    pub fn share_bytes(&self) -> usize {
-        let room = self.budget.room_for_spans();
-        self.budget.readers.borrow().share_of_reader(self.user, room)
-    }
-}
-
-impl Drop for Reader {
-    fn drop(&mut self) {
-        self.budget.readers.borrow_mut().change(self.user, |own| own.readers -= 1);
     }
 }
