@@ -1,8 +1,9 @@
 //! Authenticates, routes and authorizes a request, and runs its operation.
 
-use crate::access::admit::{admit_to_bucket, admit_user};
+use crate::access::admit::{admit_to_bucket, admit_user, note_user};
 use crate::access::authorize::{authorize, authorize_for_control, hide_missing_key};
 use crate::access::identify::{identify, note_use};
+use crate::access::needs::is_discovery;
 use crate::auth::credential::is_query;
 use crate::direct::slow_members::{exchange_slow_members, with_slow_nodes};
 use crate::errors::Failure;
@@ -93,7 +94,10 @@ async fn operate_signed<'r, O: Objects>(
     };
     note_use(state, settings, head, &request.caller, now_seconds);
     request.note_sender(input, &settings.tables.account);
-    if let Err(failure) = admit_user(state, &request.caller, input) {
+    // A client asks each node once, which a low limit would delay for minutes.
+    if is_discovery(&request) {
+        note_user(&request.caller, input);
+    } else if let Err(failure) = admit_user(state, &request.caller, input) {
         return (RequestKind::Refused, Err(request.describe(failure)));
     }
     let operation = match route(request.method, &request.address, &request.query, &request.fields) {

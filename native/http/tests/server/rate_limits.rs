@@ -112,6 +112,22 @@ fn neither_root_nor_an_unauthorized_caller_uses_up_the_limit_of_a_bucket() {
 }
 
 #[test]
+fn batches_are_charged_to_a_bucket_only_if_their_caller_has_a_permission_there() {
+    const ROLE: &str = "role ci\nid AROA1\npath /\nallow\naction s3:*\nresource arn:aws:s3:::own/*\n\
+                        allow\naction s3:getobject\nresource arn:aws:s3:::bucket/open/*\n";
+    with_server(async |world: World| {
+        prepare(&world, &[("signer", ROLE), ("rate-limit", "requests-per-second 1\n")]).await;
+        for operation in ["batch", "exists", "delete"].repeat(3) {
+            assert_eq!(as_role(&world, post(operation, "k\n")).await.header(HEADER), None, "{operation}");
+        }
+        assert!(loads(&world, 10).await.iter().all(|(name, _)| name != "bucket"));
+        for expected in [200, 200, 503] {
+            assert_eq!(as_role(&world, post("batch", "open/k\n")).await.status, expected);
+        }
+    });
+}
+
+#[test]
 fn requests_are_served_while_the_limit_of_their_bucket_cannot_be_read() {
     with_server(async |world: World| {
         world.memory.0.borrow_mut().unreadable = Some("rate-limit");

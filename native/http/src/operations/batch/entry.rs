@@ -33,7 +33,7 @@ pub(super) struct Shared {
     pub client: Client,
     pub customer: Option<CustomerKey>,
     pub is_cache: bool,
-    purpose: Purpose,
+    pub purpose: Purpose,
     /// Accounts for a long list of keys.
     pub list_memory: Option<HeldMemory>,
 }
@@ -79,7 +79,7 @@ impl Shared {
             client: input.client(),
             customer,
             is_cache: bucket.cache.is_some(),
-            purpose: request.read_purpose(),
+            purpose: Purpose::Reply,
             list_memory,
         };
         Ok((shared, body))

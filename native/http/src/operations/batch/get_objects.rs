@@ -1,5 +1,6 @@
 //! GetObjects (`POST /BUCKET?batch`): many objects or ranges in one response, each with a status of its own.
 
+use crate::access::admit::admit_batch;
 use crate::errors::{Failure, code};
 use crate::load::meter::Meter;
 use crate::logs::record::{Described, EntryRecord};
@@ -53,8 +54,11 @@ pub(crate) async fn get_objects<'r, O: Objects>(
     is_chunked: bool,
 ) -> Result<(Reply<O::Reader>, Box<Batch<'r>>), Failure> {
     let received = Shared::receive(state, &request, input, &FORMAT).await;
-    let (shared, body) = received.map_err(|failure| request.describe(failure))?;
+    let (mut shared, body) = received.map_err(|failure| request.describe(failure))?;
     let entries = FORMAT.entries(&body)?.collect::<Result<Vec<Entry>, Failure>>()?;
+    let admitted = admit_batch(state, &request, entries.iter(), input).await;
+    admitted.map_err(|failure| request.describe(failure))?;
+    shared.purpose = request.read_purpose();
     let mut reply = Reply::new(200);
     reply.header("content-type", "application/vnd.openlake.batch");
     if is_chunked {

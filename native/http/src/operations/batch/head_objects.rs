@@ -1,5 +1,6 @@
 //! HeadObjects (`POST /BUCKET?exists`): one bit for each key.
 
+use crate::access::admit::admit_batch;
 use crate::errors::Failure;
 use crate::message::reply::{Content, Reply};
 use crate::objects::Objects;
@@ -28,6 +29,8 @@ pub(crate) async fn head_objects<O: Objects>(
     input: &mut Input,
 ) -> Result<Reply<O::Reader>, Failure> {
     let (shared, body) = Shared::receive(state, request, input, &FORMAT).await?;
+    // The request fails with the first key that is denied.
+    admit_batch(state, request, FORMAT.entries(&body)?.take(1).flatten(), input).await?;
     if shared.is_cache
         && let Some(found) = look_up(state, request, &shared, FORMAT.entries(&body)?).await?
     {
