@@ -22,9 +22,19 @@ const DAMPING_CALLS: f64 = 8.0;
 /// Measurements between a failed trial and the next one.
 const REST_INTERVALS: u32 = 4;
 
+/// When a gate limits its server, and at what price.
+#[derive(Clone, Copy, Debug)]
+pub struct GatePolicy {
+    /// With a lower mean latency, no queue is worth reordering.
+    pub congested: Duration,
+    /// Whether a depth is also kept for the throughput of all users together. That is flat at a busy drive, but grows with the depth
+    /// while the CPU is the limit, because more work is batched.
+    pub keeps_total: bool,
+}
+
 /// It is told only of calls that are made while users compete.
 pub(crate) struct DepthControl {
-    congested: Duration,
+    policy: GatePolicy,
     is_limiting: bool,
     /// It is kept while there is no limit, so that the next limit need not be searched again.
     depth: u64,
@@ -62,6 +72,10 @@ struct Interval {
 }
 
 impl Interval {
+    fn throughput(&self) -> f64 {
+        f64::from(self.calls) / self.elapsed.as_secs_f64()
+    }
+
     /// The product of the users' throughputs, relative to that of another measurement.
     fn gain_over(&self, other: &Interval) -> f64 {
         let scale = other.elapsed.as_secs_f64() / self.elapsed.as_secs_f64();
@@ -73,9 +87,9 @@ impl Interval {
 }
 
 impl DepthControl {
-    pub fn new(congested: Duration) -> DepthControl {
+    pub fn new(policy: GatePolicy) -> DepthControl {
         DepthControl {
-            congested,
+            policy,
             is_limiting: false,
             depth: FIRST_DEPTH,
             phase: Phase::Resting { intervals_left: 0 },
@@ -122,7 +136,7 @@ impl DepthControl {
     }
 
     fn evaluate(&mut self, interval: Interval) {
-        let is_congested = interval.latency / interval.calls >= self.congested;
+        let is_congested = interval.latency / interval.calls >= self.policy.congested;
         if !self.is_limiting {
             self.is_limiting = is_congested;
             return;
@@ -134,12 +148,26 @@ impl DepthControl {
             Phase::Resting { intervals_left: 0 } if interval.has_waiters => self.begin_trial(self.next_trial, interval),
             Phase::Resting { intervals_left: 0 } => self.begin_trial(Direction::Shallower, interval),
             Phase::Resting { intervals_left } => self.rest(intervals_left - 1),
-            Phase::Trying { direction, baseline } if direction.is_better(baseline, &interval) => self.begin_trial(*direction, interval),
+            Phase::Trying { direction, baseline } if self.is_better(*direction, baseline, &interval) => {
+                self.begin_trial(*direction, interval)
+            }
             Phase::Trying { direction, .. } => {
                 self.next_trial = direction.opposite();
                 self.depth = self.next_trial.apply(self.depth);
                 self.rest(REST_INTERVALS);
             }
+        }
+    }
+
+    /// Whether a step in this direction is kept.
+    fn is_better(&self, direction: Direction, baseline: &Interval, trial: &Interval) -> bool {
+        let is_worthwhile = |deep: &Interval, shallow: &Interval| {
+            let gains_in_total = self.policy.keeps_total && deep.throughput() >= WORTHWHILE_GAIN * shallow.throughput();
+            gains_in_total || deep.gain_over(shallow) >= WORTHWHILE_GAIN
+        };
+        match direction {
+            Direction::Shallower => !is_worthwhile(baseline, trial),
+            Direction::Deeper => is_worthwhile(trial, baseline),
         }
     }
 
@@ -173,14 +201,6 @@ impl Direction {
             Direction::Deeper => depth * 2,
         }
     }
-
-    /// Whether a step in this direction is kept.
-    fn is_better(self, baseline: &Interval, trial: &Interval) -> bool {
-        match self {
-            Direction::Shallower => baseline.gain_over(trial) < WORTHWHILE_GAIN,
-            Direction::Deeper => trial.gain_over(baseline) >= WORTHWHILE_GAIN,
-        }
-    }
 }
 
 #[cfg(test)]
@@ -191,7 +211,11 @@ mod tests {
     /// For a minute, a user keeps `demand` calls in flight at a server that serves `parallel` at once in `service` each. Another user gets
     /// `bystander` instant answers for each `service`. Returns the median depth, and the first user's fraction of its best throughput.
     fn run(demand: u64, parallel: u64, service: Duration, bystander: u32) -> (u64, f64) {
-        let (mut control, mut now) = (DepthControl::new(Duration::from_millis(4)), Instant(0));
+        let policy = GatePolicy {
+            congested: Duration::from_millis(4),
+            keeps_total: true,
+        };
+        let (mut control, mut now) = (DepthControl::new(policy), Instant(0));
         let (mut depths, mut calls) = (Vec::new(), 0);
         while now < Instant(60_000_000_000) {
             let in_flight = demand.min(control.depth().unwrap_or(demand));

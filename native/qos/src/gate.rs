@@ -3,13 +3,12 @@
 //! A user's share of such a server is that user's share of the calls in flight. Nothing waits here unless users compete and the server is
 //! congested.
 
-use crate::depth::DepthControl;
+use crate::depth::{DepthControl, GatePolicy};
 use crate::semaphore::FairSemaphore;
 use crate::user::{Contention, User};
 use openlake_io::Instant;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
 /// The gate of servers of one kind, each of which has a key of type `K`. All have the same depth.
 pub struct Gate<K> {
@@ -30,11 +29,10 @@ pub enum Passage {
 }
 
 impl<K: Ord> Gate<K> {
-    /// `congested`: with a lower mean latency, no queue is worth reordering.
-    pub fn new(congested: Duration) -> Gate<K> {
+    pub fn new(policy: GatePolicy) -> Gate<K> {
         Gate {
             contention: Contention::default(),
-            control: DepthControl::new(congested),
+            control: DepthControl::new(policy),
             semaphores: BTreeMap::new(),
         }
     }

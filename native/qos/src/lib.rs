@@ -20,6 +20,7 @@ mod semaphore;
 mod token_bucket;
 mod user;
 
+pub use depth::GatePolicy;
 pub use fair_queue::FairQueue;
 pub use gate::{Gate, Passage};
 pub use limiter::{Limiter, RateLimit, Reservation, Unit};

@@ -16,7 +16,7 @@ use futures_util::future::LocalBoxFuture;
 use openlake_http::{AbortedResponse, Control, ControlReply, ControlRequest, KeyUse, NoReply, SlowRequest};
 use openlake_io::{Instant, LineOutput, Runtime};
 use openlake_object::{Requester, Stalls, current_user, has_client_gone};
-use openlake_qos::{FairSemaphore, Gate, Passage, Permit};
+use openlake_qos::{FairSemaphore, Gate, GatePolicy, Passage, Permit};
 use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
 use std::pin::pin;
@@ -36,8 +36,11 @@ const QUEUED_WITHOUT_REPLY: Duration = Duration::from_secs(3);
 const QUEUED: Duration = Duration::from_secs(30);
 /// A request that takes longer waits for a slow drive or a remote. It keeps only its place, so that others can run.
 const COUNTED_FOR: Duration = Duration::from_millis(500);
-/// The mean latency of requests from which the control plane counts as congested.
-const CONGESTED: Duration = Duration::from_millis(1);
+/// The control plane is one thread for all users of a node, so it is shared even if that costs throughput.
+const GATE_POLICY: GatePolicy = GatePolicy {
+    congested: Duration::from_millis(1),
+    keeps_total: false,
+};
 /// A long garbage collection takes less.
 const SILENCE: Duration = Duration::from_secs(2);
 /// How long a request waits for a control plane that hangs.
@@ -80,7 +83,7 @@ impl ControlShared {
             stalls: Arc::new(Stalls::new(cores + 1)),
             places: FairSemaphore::new(WAITING_PER_NODE.min(cores * WAITING_PER_CORE) as u64),
             listings: FairSemaphore::new(listing_capacity(cores)),
-            gate: Mutex::new(Gate::new(CONGESTED)),
+            gate: Mutex::new(Gate::new(GATE_POLICY)),
             slow_requests: LogLimit::default(),
             aborted_by_clients: LogLimit::default(),
             aborted_by_node: LogLimit::default(),

@@ -4,12 +4,15 @@ use crate::body::stripe::BLOCK_SHIFT;
 use openlake_drive::Request;
 use openlake_io::{Instant, Runtime};
 use openlake_peer::SlotId;
-use openlake_qos::{Gate, Passage, Permit, User};
+use openlake_qos::{Gate, GatePolicy, Passage, Permit, User};
 use std::cell::RefCell;
 use std::time::Duration;
 
-/// The mean latency of calls from which drives count as congested.
-const CONGESTED: Duration = Duration::from_millis(4);
+/// Calls are slow also when the CPU is the limit, and that is not scheduled.
+const POLICY: GatePolicy = GatePolicy {
+    congested: Duration::from_millis(4),
+    keeps_total: true,
+};
 /// A drive reads the records of this many small objects in about the time of a block.
 const RECORDS_PER_BLOCK: usize = 8;
 
@@ -49,7 +52,7 @@ impl DriveQueues {
     pub fn new(runtime: &Runtime) -> DriveQueues {
         DriveQueues {
             runtime: runtime.clone(),
-            gate: RefCell::new(Gate::new(CONGESTED)),
+            gate: RefCell::new(Gate::new(POLICY)),
         }
     }
 
