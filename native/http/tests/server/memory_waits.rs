@@ -8,7 +8,7 @@ use std::time::Duration;
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// Takes all memory that large bodies can get, as downloads of many users, who may borrow all of the reserve.
+/// Takes all memory that large bodies can get, as downloads of many users, who borrow what they may of the reserve.
 async fn exhaust_memory(node: &Node) -> Vec<HeldMemory> {
     let (account, mut held) = (RequestAccount::new(|| true), Vec::new());
     loop {

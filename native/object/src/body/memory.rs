@@ -210,10 +210,11 @@ impl BodyBudget {
         let common = is_next.then(|| self.take_leaving(bytes, reserved)).flatten();
         common.or_else(|| self.borrow_need(flow, bytes, held))
     }
-    /// One flow may borrow half of the readers' reserve, and so may all uploads together.
+    /// One flow may borrow half of the readers' reserve, and so may all uploads together. A quarter stays for spans and overdue
+    /// downloads.
     fn borrow_need(self: &Rc<BodyBudget>, (user, kind): Flow, bytes: usize, held: usize) -> Option<Hold> {
         let half = self.span_reserve() / 2;
-        let limit = if kind == BodyKind::Upload { half } else { self.span_reserve() };
+        let limit = if kind == BodyKind::Upload { half } else { half + half / 2 };
         let holds_little = user != User::NODE && (held == 0 || held + bytes <= half);
         if !holds_little || self.borrowed.get() + bytes > limit {
             return None;

@@ -190,7 +190,7 @@ fn uploads_that_fill_the_memory_leave_room_for_downloads_and_for_other_users() {
             fill(&budget, "third", Upload, 2 * MIB).await,
         );
         let downloads = fill(&budget, "busy", Download, MIB / 4).await;
-        assert_eq!([&busy, &other, &third, &downloads].map(Vec::len), [24, 3, 0, 24]);
+        assert_eq!([&busy, &other, &third, &downloads].map(Vec::len), [24, 3, 0, 12]);
         assert!(budget.try_admit(Upload, SMALL_BYTES).is_some());
         drop((other, downloads));
         assert!(fill(&budget, "busy", Upload, 2 * MIB).await.is_empty(), "the reserve stays");
