@@ -59,7 +59,7 @@ impl Scene {
     }
 }
 
-/// Runs `work` on 4 and 64 connections, first of one user and then of two. Returns the requests of the one, and of each of the two.
+/// Runs `work` on 4 and 64 connections, first of two users and then of one. Returns the requests of the one, and of each of the two.
 fn share(work: Work, object_bytes: usize, congest: fn(&World)) -> (u32, u32, u32) {
     run(async move |runtime| {
         let world = World::new(&runtime, 1, 1, 2, 2);
@@ -76,9 +76,8 @@ fn share(work: Work, object_bytes: usize, congest: fn(&World)) -> (u32, u32, u32
         };
         join_all((0..68).map(|connection| scene.request(Work::Put, connection))).await;
         congest(&scene.world);
-        let alone = scene.requests_of("busy", 0..68, work).await;
         let (few, many) = futures_util::join!(scene.requests_of("other", 0..4, work), scene.requests_of("busy", 4..68, work));
-        (alone, few, many)
+        (scene.requests_of("busy", 0..68, work).await, few, many)
     })
 }
 

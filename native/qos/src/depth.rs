@@ -38,6 +38,8 @@ pub(crate) struct DepthControl {
     is_limiting: bool,
     /// It is kept while there is no limit, so that the next limit need not be searched again.
     depth: u64,
+    /// The answers to earlier calls show the previous depth, and are not measured.
+    changed_at: Instant,
     phase: Phase,
     next_trial: Direction,
     interval: Interval,
@@ -92,8 +94,10 @@ impl DepthControl {
             policy,
             is_limiting: false,
             depth: FIRST_DEPTH,
+            changed_at: Instant(0),
             phase: Phase::Resting { intervals_left: 0 },
-            next_trial: Direction::Shallower,
+            // A needless trial of a larger depth costs no throughput.
+            next_trial: Direction::Deeper,
             interval: Interval::default(),
         }
     }
@@ -121,17 +125,23 @@ impl DepthControl {
         self.interval.has_waiters = true;
     }
 
-    /// A call has been answered. `latency` does not include its wait.
-    pub fn note_call(&mut self, user: User, latency: Duration, now: Instant) {
+    /// A call has been answered. `sent`: when its wait had ended.
+    pub fn note_call(&mut self, user: User, sent: Instant, now: Instant) {
+        if sent < self.changed_at {
+            return;
+        }
         let interval = &mut self.interval;
         interval.elapsed = now.since(*interval.began.get_or_insert(now));
         interval.calls += 1;
         *interval.calls_by_user.entry(user).or_default() += 1;
-        interval.latency += latency;
+        interval.latency += now.since(sent);
         if interval.elapsed >= LONGEST_INTERVAL || interval.elapsed >= INTERVAL && interval.calls >= INTERVAL_CALLS {
-            let ended = std::mem::take(interval);
-            self.interval.began = Some(now);
+            let (ended, previous) = (std::mem::take(interval), self.depth());
             self.evaluate(ended);
+            match self.depth() == previous {
+                true => self.interval.began = Some(now),
+                false => self.changed_at = now,
+            }
         }
     }
 
@@ -225,11 +235,11 @@ mod tests {
             let busy = in_flight.min(parallel) as u32;
             for _ in 0..busy {
                 now = now.after(service / busy);
-                control.note_call(User::ROOT, service * in_flight as u32 / busy, now);
+                control.note_call(User::ROOT, now.before(service * in_flight as u32 / busy), now);
             }
             // It comes once the limit is in place.
             for _ in 0..control.depth().map_or(0, |_| bystander) {
-                control.note_call(User::ANONYMOUS, Duration::ZERO, now);
+                control.note_call(User::ANONYMOUS, now, now);
             }
             depths.push(in_flight);
             calls += busy;

@@ -59,7 +59,7 @@ impl<K: Ord> Gate<K> {
 
     /// A call that was not free has been answered. `sent`: when its wait had ended.
     pub fn note_answer(&mut self, user: User, sent: Instant, now: Instant) {
-        self.adjust(|control| control.note_call(user, now.since(sent), now));
+        self.adjust(|control| control.note_call(user, sent, now));
     }
 
     /// Informs the controller, and applies its depth to all servers.

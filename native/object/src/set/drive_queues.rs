@@ -1,9 +1,10 @@
 //! Lets the calls of one core to a congested drive wait by user (fair-shares.md, "Drives").
 
 use crate::body::stripe::BLOCK_SHIFT;
-use openlake_drive::Request;
+use futures_util::future::LocalBoxFuture;
+use openlake_drive::{Answer, Request};
 use openlake_io::{Instant, Runtime};
-use openlake_peer::SlotId;
+use openlake_peer::{CallError, SlotId};
 use openlake_qos::{Gate, GatePolicy, Passage, Permit, User};
 use std::cell::RefCell;
 use std::time::Duration;
@@ -45,7 +46,7 @@ pub(crate) struct DriveTurn<'core> {
     user: User,
     sent: Instant,
     pub has_waited: bool,
-    _permit: Option<Permit>,
+    permit: Option<Permit>,
 }
 
 impl DriveQueues {
@@ -77,12 +78,50 @@ impl DriveQueues {
             user,
             sent: self.runtime.now(),
             has_waited,
-            _permit: permit,
+            permit,
         })
     }
 }
 
+type Call = LocalBoxFuture<'static, Result<Answer, CallError>>;
+
+/// A read in flight. If it is abandoned, as after a hedge, its drive still serves it. So it keeps its permit until then, or abandoned reads
+/// would fill the drive's queue.
+struct HeldRead<'core> {
+    runtime: &'core Runtime,
+    in_flight: Option<(Call, Permit)>,
+}
+
+impl Drop for HeldRead<'_> {
+    fn drop(&mut self) {
+        if let Some((call, permit)) = self.in_flight.take() {
+            self.runtime.spawn(async move { drop((call.await, permit)) });
+        }
+    }
+}
+
 impl DriveTurn<'_> {
+    /// Awaits the answer to the call of this turn.
+    pub async fn run(mut self, request: &Request, call: Call) -> Result<Answer, CallError> {
+        let result = match self.permit.take_if(|_| !matches!(request, Request::Stage(_))) {
+            None => call.await,
+            Some(permit) => {
+                let mut read = HeldRead {
+                    runtime: &self.queues.runtime,
+                    in_flight: None,
+                };
+                let (call, _) = read.in_flight.insert((call, permit));
+                let result = call.await;
+                read.in_flight = None;
+                result
+            }
+        };
+        if result.is_ok() {
+            self.end();
+        }
+        result
+    }
+
     /// The call was answered.
     pub fn end(self) {
         let now = self.queues.runtime.now();

@@ -136,9 +136,12 @@ impl<'operation> Caller<'operation> {
         }
         self.count_call(request);
         let timed = self.time_call(slot, request);
-        let result = coordinator.slots.call(id, fence, route, request.clone(), limit).await;
+        let call = coordinator.slots.call(id, fence, route, request.clone(), limit);
+        let result = match turn {
+            Some(turn) => turn.run(request, call).await,
+            None => call.await,
+        };
         timed.into_iter().for_each(|timed| timed.end(&result));
-        turn.into_iter().filter(|_| result.is_ok()).for_each(DriveTurn::end);
         coordinator.work.add(result.as_ref().map_or(0, Answer::block_bytes) as u64);
         // Earlier responses may be from a replaced machine, and must not complete a quorum (protocol.md, "Replaced machines").
         let set = self.router.destination.set();
