@@ -18,6 +18,7 @@ import { accessAnswers } from '../remote/answer-access.ts';
 import { ownApiServer } from '../runtime/service-account.ts';
 import { answerLogTarget } from '../s3/access/access-log-bucket.ts';
 import { LinkClaims } from '../s3/access/link-claims.ts';
+import { BucketClaims } from '../s3/creation/claims.ts';
 import { NAMESPACE_SETTING } from '../s3/namespace/setting-authors.ts';
 import { s3Router } from '../s3/router.ts';
 import type { ClusterNetwork } from '../s3/service.ts';
@@ -46,8 +47,8 @@ export function controlRouter(
   const identities = new IdentityStore(primitives);
   const owner = { id: cluster.id, displayName: cluster.name };
   const hasKeyService = (): boolean => kms() !== undefined;
-  const ofLinks = { remotes, linkClaims: new LinkClaims(primitives) };
-  const answerS3 = s3Router({ primitives, owner, region: cluster.region, identities, hasKeyService, network, ...ofLinks }, observe);
+  const claims = { linkClaims: new LinkClaims(primitives), bucketClaims: new BucketClaims(primitives) };
+  const answerS3 = s3Router({ primitives, owner, region: cluster.region, identities, hasKeyService, network, remotes, ...claims }, observe);
   const keys = keyAnswers({ config: kms, nowMs: wallMs, warn: (event, fields) => log.warn(event, fields) });
   every(1_000, () => void keys.renewToken(), { background: true });
   const webTokens = new WebTokens(providerKeys(ownApiServer));

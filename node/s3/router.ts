@@ -72,9 +72,15 @@ async function run(
     const authorized = await completeAuthorization(operation, routed, service);
     return await operation.handler(routed, { ...authorized, primitives: protectSettings(request, authorized.primitives) });
   } catch (error) {
-    if ((error instanceof S3Error || error instanceof XmlError) && name !== 'CreateBucket') await requireBucket(request, service);
+    const isCreation = name === 'CreateBucket' || (name === 'PutBucketNamespace' && isOfCreation(error));
+    if ((error instanceof S3Error || error instanceof XmlError) && !isCreation) await requireBucket(request, service);
     throw error;
   }
+}
+
+/** PutBucketNamespace can create its bucket, which then does not exist because of these errors. */
+function isOfCreation(error: unknown): boolean {
+  return error instanceof S3Error && (error.code === 'InvalidBucketName' || error.code === 'ServiceUnavailable');
 }
 
 /** S3 reports NoSuchBucket before any other error. */

@@ -16,14 +16,9 @@ const METHODS: readonly string[] = ['GET', 'HEAD', 'PUT', 'POST', 'DELETE'];
 
 /** `name` is that of the resource. */
 export function checkBucketRules(name: string, spec: BucketSpec): readonly Problem[] {
-  const { bucketName, quota, lifecycle = [], cors = [], policy } = spec;
-  const nameProblem = bucketNameProblem(bucketName ?? name);
+  const { quota, lifecycle = [], cors = [], policy } = spec;
   return [
-    ...unless(nameProblem === undefined, {
-      path: bucketName === undefined ? 'metadata.name' : 'spec.bucketName',
-      value: bucketName ?? name,
-      expected: `a valid bucket name (${nameProblem})`,
-    }),
+    ...checkBucketName(name, spec),
     ...unless(readSize(quota?.maxBytes ?? 0) !== undefined, { path: 'spec.quota.maxBytes', value: quota?.maxBytes, expected: SIZE_FORMS }),
     ...checkRateLimit('spec.rateLimit', spec.rateLimit),
     ...checkCache(spec),
@@ -38,6 +33,16 @@ export function checkBucketRules(name: string, spec: BucketSpec): readonly Probl
     ),
     ...unless(isPolicy(policy), { path: 'spec.policy', value: policy, expected: 'a JSON object, as text or as YAML' }),
   ];
+}
+
+/** `name` is that of the resource. */
+export function checkBucketName(name: string, { bucketName }: BucketSpec): readonly Problem[] {
+  const problem = bucketNameProblem(bucketName ?? name);
+  return unless(problem === undefined, {
+    path: bucketName === undefined ? 'metadata.name' : 'spec.bucketName',
+    value: bucketName ?? name,
+    expected: `a valid bucket name (${problem})`,
+  });
 }
 
 export function checkCache(spec: BucketSpec): readonly Problem[] {

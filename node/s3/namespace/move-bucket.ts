@@ -11,10 +11,13 @@ import { INHERITED_AUTHORS } from './protected-settings.ts';
 import { AUTHORS_SETTING, NAMESPACE_SETTING, recordAuthors } from './setting-authors.ts';
 
 export async function moveBucket(bucket: string, namespace: string | undefined, service: S3Service): Promise<void> {
-  const { primitives, identities } = service;
+  const { primitives, identities, bucketClaims } = service;
   const previous = await readNamespace(bucket, service);
   const isLeaving = previous !== undefined && previous !== namespace;
+  const claim = await bucketClaims?.read(bucket);
   const steps = [
+    // Or a late retry of the creation would give the bucket back to its first namespace.
+    claim !== undefined && (() => bucketClaims?.revoke(bucket)),
     // Before the label changes, as a retry would no longer know the previous namespace.
     isLeaving && (() => removeGrants(bucket, previous, service)),
     previous === undefined && namespace !== undefined && (() => recordAuthors(bucket, primitives, () => INHERITED_AUTHORS)),

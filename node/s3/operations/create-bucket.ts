@@ -1,13 +1,11 @@
 /** CreateBucket: naming rules, region, initial tags, ACL, Object Lock, cache limits, and the response for an existing bucket. */
 
 import type { RawCache } from '../../engine/addon.ts';
-import { EngineError } from '../../engine/errors.ts';
 import type { Primitives } from '../../engine/primitives.ts';
-import { bucketNameProblem } from '../../names/bucket-name.ts';
 import { XmlElement } from '../../xml/reader.ts';
-import { CREATOR_SETTING } from '../access/access-log-bucket.ts';
 import { type AccessList, isPublic, PRIVATE_LIST } from '../access/acl.ts';
 import { authorizeGrants, LIST_HEADERS, readListHeaders } from '../access/requested-acl.ts';
+import { afterCreation, checkBucketName, makeBucket } from '../creation/make-bucket.ts';
 import { invalidArgument, S3Error } from '../errors.ts';
 import { buildTagSet, readTagSet, TAG_SCHEMA } from '../objects/tag-set.ts';
 import type { Operation } from '../operation.ts';
@@ -32,9 +30,10 @@ export const createBucket = {
   target: 'bucket',
   parameters: [],
   ownHeaders: LIST_HEADERS,
-  handler: async (request, { primitives, owner, region }) => {
+  handler: async (request, service) => {
+    const { primitives, owner, region } = service;
     const name = request.bucket;
-    checkName(name);
+    checkBucketName(name);
     const { constraint, tags, cache } = readConfiguration(request.body);
     if (constraint !== undefined && constraint !== region && constraint !== signedRegion(request.headers)) {
       const message = `LocationConstraint is "${constraint}", expected "${region}".`;
@@ -45,63 +44,34 @@ export const createBucket = {
     const access = readAccess(request.headers, owner.id);
     authorizeGrants(request, access.list);
     if (cache !== undefined) authorizeCacheCreation(request);
-    const isNew = await create(name, primitives, { creator: request.principal, cache });
-    // An existing bucket may come from an interrupted first attempt. But for an IAM user, it may also be another team's.
-    const mayChange = isNew || request.principal === 'root';
+    const asked = { tags, isLocked, access };
     const asksForMore = tags !== undefined || isLocked || access.ownership !== undefined;
-    if (!isNew) {
+    const settings = asksForMore ? { asked, write: () => writeSettings(name, primitives, asked) } : undefined;
+    const result = await makeBucket({ name, creator: request.principal, cache, settings }, service);
+    if (result === 'exists' || (result === 'resumed' && !asksForMore)) {
       await requireSameKind(name, primitives, cache);
+      // For an IAM user, the bucket may be another team's.
+      const mayChange = request.principal === 'root';
       if (region !== LENIENT_REGION || (asksForMore && !mayChange)) throw new S3Error('BucketAlreadyOwnedByYou');
-      // Before the tags and Object Lock, which a denied request must not leave behind.
-      if (mayChange) await refuseBlockedList(name, primitives, access.list);
-    }
-    if (mayChange) {
-      await afterCreation(async () => {
-        if (tags !== undefined) await addTags(name, tags, primitives);
-        if (isLocked) await addLock(name, primitives);
-        if (!isNew || access.ownership !== undefined) await setAccess(name, primitives, access);
-      });
+      if (mayChange) {
+        await afterCreation(async () => {
+          await writeSettings(name, primitives, asked);
+          if (access.ownership === undefined) await setAccess(name, primitives, access);
+        });
+      }
     }
     return emptyReply(200, { location: `/${name}`, 'x-amz-bucket-arn': `arn:aws:s3:::${name}` });
   },
 } as const satisfies Operation;
 
-function checkName(name: string): void {
-  const problem = bucketNameProblem(name);
-  if (problem !== undefined) throw new S3Error('InvalidBucketName', `The bucket name "${name}" is not valid: ${problem}.`);
-}
+type Settings = { readonly tags: string | undefined; readonly isLocked: boolean; readonly access: Access };
 
-/** `cache`: undefined for a durable bucket. */
-type Creation = { readonly creator: string; readonly cache: RawCache | undefined };
-
-/** Creates a bucket and records its creator. Returns false if it already exists. */
-export async function makeBucket(name: string, primitives: Primitives, creation: Creation): Promise<boolean> {
-  checkName(name);
-  return await create(name, primitives, creation);
-}
-
-async function create(name: string, primitives: Primitives, { creator, cache }: Creation): Promise<boolean> {
-  try {
-    await primitives.createBucket(name, cache);
-  } catch (error) {
-    if (error instanceof EngineError && error.code === 'PreconditionFailed') return false;
-    throw error;
-  }
-  if (creator !== 'root') await afterCreation(() => primitives.writeBucketSettings(name, CREATOR_SETTING, creator));
-  return true;
-}
-
-/** The bucket exists now, so any failure must be reported as an unknown outcome. */
-export async function afterCreation(work: () => Promise<void>): Promise<void> {
-  try {
-    await work();
-  } catch (error) {
-    if (!(error instanceof EngineError) || error.code !== 'ServiceUnavailable') throw error;
-    throw new S3Error(
-      'ServiceUnavailable',
-      `The outcome is unknown: the bucket exists, but some of the requested settings may be missing. ${error.text}`,
-    );
-  }
+async function writeSettings(name: string, primitives: Primitives, { tags, isLocked, access }: Settings): Promise<void> {
+  // Before the tags and Object Lock, which a denied request must not leave behind.
+  await refuseBlockedList(name, primitives, access.list);
+  if (tags !== undefined) await addTags(name, tags, primitives);
+  if (isLocked) await addLock(name, primitives);
+  if (access.ownership !== undefined) await setAccess(name, primitives, access);
 }
 
 /** Gives a bucket its first tags. */

@@ -4,14 +4,14 @@
  */
 import type { RawCache } from '../../engine/addon.ts';
 import { MANAGED_SETTINGS } from '../../names/namespace-protocol.ts';
+import { createForNamespace } from '../creation/for-namespace.ts';
 import { invalidArgument, S3Error } from '../errors.ts';
 import { writeManaged } from '../namespace/managed-settings.ts';
 import { moveBucket } from '../namespace/move-bucket.ts';
 import { NAMESPACE_SETTING } from '../namespace/setting-authors.ts';
-import { afterCreation, makeBucket } from '../operations/create-bucket.ts';
 import { texts, xmlDocument } from '../request/xml-schema.ts';
 import { documentReply, emptyReply } from '../service.ts';
-import { readCacheLimits, requireSameKind } from './cache.ts';
+import { readCacheLimits } from './cache.ts';
 import { bucketSetting, readSetting } from './setting.ts';
 
 const DOCUMENT = xmlDocument('BucketNamespace', texts('Name', 'Create', 'CacheMaxBytes', 'CacheMaxAgeSeconds'));
@@ -36,15 +36,7 @@ export const namespace = bucketSetting('namespace', {
         return emptyReply(200);
       }
       const { name, isNew, cache } = readNamespace(body);
-      // One request does both, which makes it unlikely that a failure leaves a bucket without its namespace.
-      if (isNew && !(await makeBucket(bucket, primitives, { creator: `namespace ${name}`, cache }))) {
-        const owner = await primitives.readBucketSettings(bucket, NAMESPACE_SETTING);
-        if (owner?.text !== name)
-          throw new S3Error('BucketAlreadyOwnedByYou', 'The bucket exists, and belongs to another namespace or to none.');
-        await requireSameKind(bucket, primitives, cache);
-        return emptyReply(200);
-      }
-      if (isNew) await afterCreation(() => primitives.writeBucketSettings(bucket, NAMESPACE_SETTING, name));
+      if (isNew) await createForNamespace({ bucket, namespace: name, cache }, service);
       else await moveBucket(bucket, name, service);
       return emptyReply(200);
     },

@@ -10,7 +10,7 @@ import { DESCRIBE_ENDPOINTS, NO_CACHE_SUPPORT, supportsCacheBuckets } from '../.
 import { describeProblem } from '../../../node/config/check.ts';
 import { BUCKETS_POLICY } from '../../../node/names/namespace-protocol.ts';
 import { renderElement, type XmlContent } from '../../../node/xml/writer.ts';
-import { checkCache } from '../../api/bucket-rules.ts';
+import { checkBucketName, checkCache } from '../../api/bucket-rules.ts';
 import { unless } from '../../kube/errors.ts';
 import { type Finding, no } from '../../plan/conditions.ts';
 import { changeUser } from '../access/requests.ts';
@@ -34,17 +34,16 @@ export async function claimBucket(pass: BucketPass): Promise<Finding | undefined
   if (rival !== undefined) return no('NameTaken', `bucket ${name} is already managed by OpenLakeBucket ${rival}`);
   const owner = await findOwner(storage, name);
   const exists = (how: string): Finding => no('NameTaken', `bucket ${name} already exists and ${how}`);
-  if (owner === undefined) {
-    // Other settings can be corrected after the creation, but the limits of a cache are part of it.
-    const problems = checkCache(bucket.spec);
-    if (problems.length > 0) return no('SettingRefused', problems.map(describeProblem).join('; '));
-    if (!isHome && name === specOf(pass.cluster).service?.accessLogBucket?.split('/')[0])
-      return no('NameTaken', `the name ${name} is reserved by the cluster: ${ADVICE}`);
-    await revokeBucket(storage, { name, namespace: bucket.namespace });
-    if (await createBucket(pass)) {
-      pass.record({ type: 'Normal', reason: 'BucketCreated', message: `created the bucket ${name}` });
-      return undefined;
-    }
+  // A bucket without an owner may come from an interrupted attempt. Nodes finish that, and refuse any other.
+  if (owner === undefined || (owner.namespace === undefined && !isHome)) {
+    const obstacle = checkCreation(pass);
+    if (obstacle === undefined) {
+      await revokeBucket(storage, { name, namespace: bucket.namespace });
+      if (await createBucket(pass)) {
+        pass.record({ type: 'Normal', reason: 'BucketCreated', message: `created the bucket ${name}` });
+        return undefined;
+      }
+    } else if (owner === undefined) return obstacle;
   } else if (owner.namespace === bucket.namespace || (owner.namespace === undefined && isHome)) {
     const [isCache, wantsCache] = [await isCacheBucket(pass), bucket.spec.cache !== undefined];
     // A denied read must not let a cache pass for durable. Creating a bucket of the namespace again compares the kinds too.
@@ -56,6 +55,17 @@ export async function claimBucket(pass: BucketPass): Promise<Finding | undefined
   }
   const command = `openlake bucket ${name} --namespace ${bucket.namespace}`;
   return exists(`does not belong to the namespace ${bucket.namespace}: ${ADVICE}, or ask an administrator to run '${command}'`);
+}
+
+/** Returns why the resource cannot create its bucket, if so. */
+function checkCreation({ bucket, name, isHome, cluster }: BucketPass): Finding | undefined {
+  const [badName] = checkBucketName(bucket.name, bucket.spec);
+  if (badName !== undefined) return no('ResourceInvalid', `${describeProblem(badName)}: ${ADVICE}`);
+  // Other settings can be corrected after the creation, but the limits of a cache are part of it.
+  const problems = checkCache(bucket.spec);
+  if (problems.length > 0) return no('SettingRefused', problems.map(describeProblem).join('; '));
+  if (isHome || name !== specOf(cluster).service?.accessLogBucket?.split('/')[0]) return undefined;
+  return no('NameTaken', `the name ${name} is reserved by the cluster: ${ADVICE}`);
 }
 
 /**

@@ -1,7 +1,7 @@
 /**
  * A 503 says that the outcome is unknown exactly where the request may have taken effect: clients repeat any other one without a look.
  *
- * Every operation of the list runs with each of its calls into the data plane failing in turn, both ways.
+ * Every operation of the list runs with each of its calls into the data plane failing in turn, both ways. Its retry must then finish it.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -9,12 +9,15 @@ import { EngineError } from '../../../node/engine/errors.ts';
 import type { Primitives } from '../../../node/engine/primitives.ts';
 import type { ControlReply, ControlRequest } from '../../../node/engine/requests.ts';
 import { LinkClaims } from '../../../node/s3/access/link-claims.ts';
+import { BucketClaims } from '../../../node/s3/creation/claims.ts';
 import type { Operation } from '../../../node/s3/operation.ts';
 import { type OperationName, operations } from '../../../node/s3/operations.ts';
 import { s3Router } from '../../../node/s3/router.ts';
+import type { S3Service } from '../../../node/s3/service.ts';
+import { failing, isWrite, type WriteFault } from './faulty-primitives.ts';
 import { REMOTES, sampleLink } from './link-fixture.ts';
-import { emptyBucket, memoryPrimitives, storedObject } from './memory-primitives.ts';
-import { controlRequest } from './s3-fixture.ts';
+import { emptyBucket, type MemoryBucket, memoryPrimitives, storedObject } from './memory-primitives.ts';
+import { controlRequest, type Send } from './s3-fixture.ts';
 
 const UPLOAD = 'a'.repeat(32);
 const ETAG = '1'.repeat(32);
@@ -149,41 +152,6 @@ const changesNothing: ReadonlySet<string> = new Set<OperationName>([
   'FlushBucketRemote',
 ]);
 
-const isWrite: Readonly<Record<keyof Primitives, boolean>> = {
-  clusterVersion: false,
-  listObjects: false,
-  headObject: false,
-  objectParts: false,
-  replaceTags: true,
-  deleteObject: true,
-  deleteVersion: true,
-  listVersions: false,
-  readVersioning: false,
-  writeVersioning: true,
-  writeObjectLock: true,
-  changeLegalHold: true,
-  changeRetention: true,
-  headBucket: false,
-  createBucket: true,
-  resizeCache: true,
-  linkBucket: true,
-  readLinks: false,
-  linkStep: true,
-  revokeSigner: true,
-  listRevocations: false,
-  completeRevocation: true,
-  deleteBucket: true,
-  listBuckets: false,
-  usage: false,
-  readBucketSettings: false,
-  writeBucketSettings: true,
-  createUpload: true,
-  listUploads: false,
-  listParts: false,
-  completeUpload: true,
-  abortUpload: true,
-};
-
 function plainRequest({ method, target, selector }: Operation): ControlRequest {
   const path = { service: '/', bucket: '/bucket', object: '/bucket/key', form: '/bucket/key' }[target];
   return controlRequest(method, selector === undefined ? path : `${path}?${selector.name}=${selector.value ?? ''}`);
@@ -191,8 +159,8 @@ function plainRequest({ method, target, selector }: Operation): ControlRequest {
 
 type Run = { readonly reply: ControlReply; readonly calls: readonly (keyof Primitives)[] };
 
-/** Runs a request on a bucket with an object and an upload; its call number `failing.call` ends with `failing.text`. */
-async function run(request: ControlRequest, failing?: { readonly call: number; readonly text: string }): Promise<Run> {
+/** Among them is one with an object and an upload. */
+function sampleBuckets(): Map<string, MemoryBucket> {
   const bucket = { ...emptyBucket(), objects: new Map([['key', storedObject(7)]]), link: sampleLink() };
   bucket.uploads.set(UPLOAD, { key: 'key', headers: new Map(), parts: new Map([[1, { size: 5, etag: ETAG, lastModifiedMs: 0 }]]) });
   bucket.settings.set('tagging', { text: '<Tagging/>', etag: ETAG });
@@ -201,11 +169,22 @@ async function run(request: ControlRequest, failing?: { readonly call: number; r
   bucket.settings.set('rate-limit', { text: 'requests-per-second 5\n', etag: ETAG });
   bucket.settings.set('cors', { text: 'rule\norigin *\nmethod GET\n', etag: ETAG });
   bucket.settings.set('object-lock', { text: 'enabled\n', etag: ETAG });
-  const buckets = new Map([
+  return new Map<string, MemoryBucket>([
     ['bucket', bucket],
     ['empty', emptyBucket()],
     ['cache', { ...emptyBucket(), cache: { maxBytes: 2 ** 30, maxAgeSeconds: 0 } }],
   ]);
+}
+
+function routerOver(primitives: Primitives, more: Partial<S3Service> = {}): Send {
+  const owner = { id: 'owner', displayName: 'owner' };
+  const ofLinks = { remotes: () => REMOTES, linkClaims: new LinkClaims(primitives) };
+  return s3Router({ primitives, owner, region: 'eu-west-1', ...ofLinks, ...more }, () => undefined);
+}
+
+/** Runs a request, whose call number `fault.call` ends with `fault.text`. */
+async function run(request: ControlRequest, fault?: { readonly call: number; readonly text: string }): Promise<Run> {
+  const buckets = sampleBuckets();
   const calls: (keyof Primitives)[] = [];
   // Links explain a failure by the cluster version.
   const clusterVersion = async (): Promise<number> => (request.query.has('remote') ? 3 : 7);
@@ -219,23 +198,13 @@ async function run(request: ControlRequest, failing?: { readonly call: number; r
         return async (...values: readonly unknown[]) => {
           // A flush only waits.
           calls.push(request.query.has('remote-flush') ? 'readLinks' : name);
-          if (calls.length - 1 === failing?.call) throw new EngineError('ServiceUnavailable', failing.text);
+          if (calls.length - 1 === fault?.call) throw new EngineError('ServiceUnavailable', fault.text);
           return await call(...values);
         };
       },
     },
   );
-  const send = s3Router(
-    {
-      primitives,
-      owner: { id: 'owner', displayName: 'owner' },
-      region: 'eu-west-1',
-      remotes: () => REMOTES,
-      linkClaims: new LinkClaims(primitives),
-    },
-    () => undefined,
-  );
-  return { reply: await send(request), calls };
+  return { reply: await routerOver(primitives)(request), calls };
 }
 
 /** Fails each call of a request, with and without effect. */
@@ -273,6 +242,36 @@ for (const operation of operations) {
     }
   });
 }
+
+/** The clients' buckets after a request and its retries, and the number of its writes. */
+async function retry(request: ControlRequest, fault?: WriteFault): Promise<{ readonly state: unknown; readonly writes: number }> {
+  const buckets = sampleBuckets();
+  // With a namespace, a change of a setting also records its author.
+  for (const { settings } of buckets.values()) settings.set('namespace', { text: 'blue', etag: ETAG });
+  const memory = memoryPrimitives(buckets);
+  const send = (primitives: Primitives): Promise<ControlReply> =>
+    routerOver(primitives, { bucketClaims: new BucketClaims(primitives) })(request);
+  const { primitives, writes } = failing(memory, fault);
+  // DeleteObjects reports the failure in a response with status 200.
+  if ((await send(primitives)).body.includes('<Code>ServiceUnavailable<')) await send(memory);
+  const visible = [...buckets].filter(([name]) => !name.startsWith('.'));
+  const state = visible.map(([name, { settings, objects, versioning, cache, link }]) => {
+    return { name, settings: new Map([...settings].map(([key, { text }]) => [key, text])), objects, versioning, cache, link };
+  });
+  return { state, writes: writes() };
+}
+
+test('the retry of any operation finishes it, whichever write has failed', async () => {
+  for (const operation of operations)
+    for (const request of requests[operation.name] ?? [plainRequest(operation)]) {
+      const { state, writes } = await retry(request);
+      for (let write = 0; write < writes; write += 1)
+        for (const takesEffect of [false, true]) {
+          const fault = { write, takesEffect, isCrash: true };
+          assert.deepEqual((await retry(request, fault)).state, state, `${operation.name} ${JSON.stringify(fault)}`);
+        }
+    }
+});
 
 test('a link that fails while the cluster has older nodes has that as its Reason', async () => {
   const [request = assert.fail()] = requests.PutBucketRemote ?? [];
