@@ -208,6 +208,22 @@ spec:
                   type: string
                   maxLength: 64
                   description: Value of `keys.rotation` when the access key was created.
+                keptAllows:
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      policy:
+                        type: string
+                        maxLength: 32
+                        description: The rejected policy, such as `spec.policies[0]`.
+                      statement:
+                        type: string
+                        description: The statement, as JSON.
+                    required:
+                      - policy
+                      - statement
+                  description: Each `Allow` that stays in effect in place of a rejected policy, until that is corrected or removed.
                 oldKey:
                   type: object
                   properties:

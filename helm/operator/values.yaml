@@ -31,7 +31,7 @@ rbac:
 
 serviceAccount:
   create: true
-  # Defaults to the release's full name.
+  # Defaults to the release's full name. After a change, run `kubectl openlake enable` again for each team.
   name: ""
   annotations: {}
 

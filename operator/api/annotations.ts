@@ -27,6 +27,9 @@ export const APPROVE_ROLLOUT = `${GROUP}/approve-rollout`;
 /** On the resource: the buckets whose limit `spec.rateLimits` has set, separated by spaces (tenants/limits/buckets.ts). */
 export const LIMITED_BUCKETS: string = `${GROUP}/rate-limited-buckets`;
 
+/** On the resource: by namespace, the RoleBinding that last let the operator use its Secrets (tenants/recorded-bindings.ts). */
+export const TENANT_BINDINGS: string = `${GROUP}/tenant-bindings`;
+
 /** On the identity Secret: the id of its cluster. */
 export const CLUSTER_ID_LABEL = `${GROUP}/cluster-id`;
 

@@ -238,6 +238,7 @@ const table = {
   ClusterNotReady: { place: 'Bucket, User', impact: 'changes wait until the cluster is ready' },
   NamespaceNotAllowed: { place: 'Bucket, User', impact: 'buckets are not modified; users have no access to any bucket' },
   NamespaceNotEnabled: { place: 'Bucket, User', impact: 'nothing is created; after a minute, users have no access to any bucket' },
+  RoleBindingOutdated: { place: 'Bucket, User', impact: 'keys stay valid and revocations apply; other changes wait' },
   NodesTooOld: { place: 'Bucket, User', impact: "changes wait until the cluster's spec.version is upgraded" },
   StorageUnavailable: { place: 'Bucket, User', impact: 'changes are retried' },
   RequestRefused: { place: 'Bucket, User', impact: 'changes are not applied; the existing state is retained' },

@@ -74,6 +74,15 @@ export const UserStatusSchema = Type.Object({
   secretName: Type.Optional(Type.String({ maxLength: 253 })),
   accessKeyId: Type.Optional(Type.String({ maxLength: 128, description: 'ID of the access key in the Secret.' })),
   rotation: Type.Optional(Type.String({ maxLength: 64, description: 'Value of `keys.rotation` when the access key was created.' })),
+  keptAllows: Type.Optional(
+    Type.Array(
+      Type.Object({
+        policy: Type.String({ maxLength: 32, description: 'The rejected policy, such as `spec.policies[0]`.' }),
+        statement: Type.String({ description: 'The statement, as JSON.' }),
+      }),
+      { description: 'Each `Allow` that stays in effect in place of a rejected policy, until that is corrected or removed.' },
+    ),
+  ),
   oldKey: Type.Optional(
     Type.Object(
       { accessKeyId: Type.String({ maxLength: 128 }), until: Type.String({ maxLength: 40, format: 'date-time' }) },

@@ -83,4 +83,6 @@ export const clusterRules: readonly PolicyRule[] = [
   rule('', ['namespaces'], ['get']),
   // To see whether the class for storage pods exists.
   rule('scheduling.k8s.io', ['priorityclasses'], ['get']),
+  // To tell a rename of the operator's ServiceAccount, after which no binding of a team applies to it, from a revocation.
+  rule('rbac.authorization.k8s.io', ['rolebindings'], ['get']),
 ];

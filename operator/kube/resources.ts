@@ -33,6 +33,7 @@ export const resources = {
   priorityClasses: { apiVersion: 'scheduling.k8s.io/v1', kind: 'PriorityClass', plural: 'priorityclasses', namespaced: false },
   issuers: namespaced('cert-manager.io/v1', 'Issuer', 'issuers'),
   certificates: namespaced('cert-manager.io/v1', 'Certificate', 'certificates'),
+  roleBindings: namespaced('rbac.authorization.k8s.io/v1', 'RoleBinding', 'rolebindings'),
   leases: namespaced('coordination.k8s.io/v1', 'Lease', 'leases'),
 } as const satisfies Readonly<Record<string, Resource>>;
 

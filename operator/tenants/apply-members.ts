@@ -19,6 +19,7 @@ import type { FoundCluster } from './find-cluster.ts';
 import { beginLimits } from './limits/rate-limits.ts';
 import { type Bucket, conditionOf, type Member, type Outcome } from './members.ts';
 import type { Memory } from './memory.ts';
+import { isOutdated } from './namespaces.ts';
 import type { ClusterPass } from './pass.ts';
 import { NoAnswer } from './storage-client.ts';
 import { abandonUser, concludeUser } from './user/user.ts';
@@ -34,7 +35,9 @@ export function findObstacle({ namespace, problems, isDeleted }: Member, { clust
   if (isDeleted && (cluster === undefined || finding === undefined)) return undefined;
   if (isDeleted && lack !== undefined) return { ready: no('ClusterNotReady', 'the deletion waits until the cluster is ready') };
   if (!isDeleted && problems !== '') return { ready: no('ResourceInvalid', problems), isStalled: true };
-  return lack === undefined ? finding && { ready: finding } : { ready: lack, isStalled: isClosed };
+  return lack === undefined
+    ? finding && { ready: finding }
+    : { ready: lack, isStalled: isClosed === true || isOutdated(memory.namespaces.get(namespace)) };
 }
 
 /** Returns what is left to do for each due resource that has no obstacle. It has no outcome once its deletion is complete. */

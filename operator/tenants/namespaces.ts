@@ -2,7 +2,7 @@
 import type { OpenLakeCluster } from '../api/cluster.ts';
 import { hashOf } from '../desired/hash.ts';
 import type { KubeClient } from '../kube/client.ts';
-import { isNotFound, unless } from '../kube/errors.ts';
+import { isForbidden, isNotFound, unless } from '../kube/errors.ts';
 import { getObject } from '../kube/patch.ts';
 import { resources } from '../kube/resources.ts';
 import { type Finding, no } from '../plan/conditions.ts';
@@ -10,6 +10,8 @@ import { describeMismatch } from '../plan/match-labels.ts';
 import { specOf } from './find-cluster.ts';
 import type { Member } from './members.ts';
 import type { PassContext } from './pass.ts';
+import { recordedBindings } from './recorded-bindings.ts';
+import { describeAccount, findNewAccount, identifyBinding, type KnownBinding, reviewSecrets } from './role-binding.ts';
 
 /** A label or a RoleBinding can be missing for seconds, as during an upgrade of a chart. */
 const GRACE_MS = 60_000;
@@ -22,6 +24,8 @@ export type NamespaceState = {
   /** Whether its users are locked out. */
   readonly isClosed: boolean;
   readonly lackingSinceMs?: number;
+  /** The one that last gave the operator its permission, until the users are locked out. */
+  readonly binding?: KnownBinding | undefined;
   /** A hash of the `allowedNamespaces` that it was checked against. */
   readonly rule: string;
   readonly nextCheckMs: number;
@@ -36,32 +40,83 @@ type Check = {
   readonly isDue: boolean;
 };
 
+/** Whether it lacks only a RoleBinding for the operator's new ServiceAccount. Its users then keep their access, but gain none. */
+export const isOutdated = (state: NamespaceState | undefined): boolean => state?.lack?.reason === 'RoleBindingOutdated';
+
 const ruleOf = ({ spec }: OpenLakeCluster): string => hashOf([spec.allowedNamespaces]);
 
 /** A request that fails changes nothing: it enables no namespace, and locks nobody out. */
-export async function checkNamespace(check: Check, { client, nowMs, onError }: PassContext): Promise<NamespaceState> {
+export async function checkNamespace(check: Check, context: PassContext): Promise<NamespaceState> {
+  const { client, nowMs, onError } = context;
   const { cluster, namespace, previous } = check;
   const [rule, now] = [ruleOf(cluster), nowMs()];
   if (!check.isDue && previous?.rule === rule && previous.nextCheckMs > now) return previous;
-  const ask = (question: Promise<boolean>) => question.catch((error: unknown) => onError(`namespace ${namespace}`, error));
+  const enabled = { isClosed: false, rule, nextCheckMs: now + ENABLED_MS };
+  if (namespace === cluster.metadata.namespace) return enabled;
+  const ask = <Answer>(question: Promise<Answer>): Promise<Answer | undefined> =>
+    question.catch((error: unknown) => {
+      onError(`namespace ${namespace}`, error);
+      return undefined;
+    });
+  const last = previous === undefined ? recordedBindings(cluster).get(namespace) : previous.binding;
+  const [isAllowed, review] = await Promise.all([ask(allows(check, client)), ask(reviewSecrets({ namespace, client }))]);
+  if (isAllowed === true && review?.isAllowed === true)
+    return { ...enabled, binding: await followBinding({ namespace, name: review.bindingName, last }, context) };
+  const lacksSecrets = review?.isAllowed === false;
+  const newAccount = lacksSecrets && last !== undefined && (await ask(findNewAccount(last, { namespace, client })));
+  return judgeLack(check, { isAllowed, isRevoked: lacksSecrets && newAccount === false, newAccount: newAccount || undefined, last }, now);
+}
+
+type Answers = {
+  /** Undefined if the request has failed. */
+  readonly isAllowed: boolean | undefined;
+  /** Whether the operator is known to lack its permission for another reason than a rename. */
+  readonly isRevoked: boolean;
+  /** The operator's user name after a rename. */
+  readonly newAccount: string | undefined;
+  readonly last: KnownBinding | undefined;
+};
+
+function judgeLack(check: Check, { isAllowed, isRevoked, newAccount, last }: Answers, nowMs: number): NamespaceState {
+  const { cluster, namespace, previous } = check;
   const { name, namespace: home } = cluster.metadata;
-  const [isAllowed, hasSecrets] =
-    namespace === home ? [true, true] : await Promise.all([ask(allows(check, client)), ask(mayUseSecrets(namespace, client))]);
-  if (isAllowed === true && hasSecrets === true) return { isClosed: false, rule, nextCheckMs: now + ENABLED_MS };
+  const open = { isClosed: false, binding: last, rule: ruleOf(cluster), nextCheckMs: nowMs + LACKING_MS };
+  const command = `'kubectl openlake enable ${namespace} ${name} -n ${home}'`;
+  if (isAllowed === true && last !== undefined && newAccount !== undefined)
+    return { ...open, lack: explainOutdated(last, { newAccount, command }) };
   const causes = [
     ...(isAllowed === false ? [`spec.allowedNamespaces of OpenLakeCluster ${home}/${name} does not allow the namespace ${namespace}`] : []),
-    ...(hasSecrets === false ? [`no RoleBinding lets the operator use the Secrets of the namespace ${namespace}`] : []),
+    ...(isRevoked ? [`no RoleBinding lets the operator use the Secrets of the namespace ${namespace}`] : []),
   ];
-  const nextCheckMs = now + LACKING_MS;
   const unknown = no('NamespaceNotEnabled', `the API server has yet to tell whether the namespace ${namespace} is enabled`);
-  if (causes.length === 0) return { ...(previous ?? { lack: unknown, isClosed: false, rule }), nextCheckMs };
-  const message = `${causes.join(', and ')}: an administrator enables it with 'kubectl openlake enable ${namespace} ${name} -n ${home}'`;
-  const before = previous ?? recallLapse(check, now);
-  const { lackingSinceMs = now } = before ?? {};
+  if (causes.length === 0) return { ...(previous ?? { ...open, lack: unknown }), nextCheckMs: open.nextCheckMs };
+  const message = `${causes.join(', and ')}: an administrator enables it with ${command}`;
+  const before = previous ?? recallLapse(check, nowMs);
+  const { lackingSinceMs = nowMs } = before ?? {};
   // A change of the cluster's spec is no lapse.
-  const isClosed = previous?.isClosed === true || now - lackingSinceMs >= GRACE_MS || (isAllowed === false && before?.rule !== rule);
+  const isExcluded = isAllowed === false && before?.rule !== open.rule;
+  const isClosed = previous?.isClosed === true || nowMs - lackingSinceMs >= GRACE_MS || isExcluded;
   const lack = no(isAllowed === false ? 'NamespaceNotAllowed' : 'NamespaceNotEnabled', message);
-  return { lack, isClosed, lackingSinceMs, rule, nextCheckMs };
+  return { ...open, lack, isClosed, lackingSinceMs, binding: isClosed ? undefined : last };
+}
+
+type Grant = { readonly namespace: string; readonly name: string | undefined; readonly last: KnownBinding | undefined };
+
+/** A failed read leaves what was known of the binding: during a rename, the previous operator loses its permissions one after another. */
+async function followBinding({ namespace, name, last }: Grant, { client, onError }: PassContext): Promise<KnownBinding | undefined> {
+  try {
+    return name === undefined ? undefined : await identifyBinding(name, last, { namespace, client });
+  } catch (error) {
+    if (!isForbidden(error)) onError(`namespace ${namespace}`, error);
+    return last?.name === name ? last : undefined;
+  }
+}
+
+/** A GitOps controller would undo the command, and that edit of the binding would lock the users out. */
+function explainOutdated({ name }: KnownBinding, { newAccount, command }: Readonly<Record<'newAccount' | 'command', string>>): Finding {
+  const cause = `RoleBinding ${name} does not name ${describeAccount(newAccount)}, as which the operator now runs`;
+  const remedy = `an administrator runs ${command} or, if the RoleBinding is applied from Git, commits the one that --dry-run prints`;
+  return no('RoleBindingOutdated', `${cause}. Keys stay valid and access can be revoked, but other changes wait until ${remedy}`);
 }
 
 /** After a restart, the statuses tell since when a label is missing, so that it neither skips the grace period nor extends it. */
@@ -80,13 +135,4 @@ async function allows({ cluster, namespace }: Check, client: KubeClient): Promis
   if (from === 'Same' || selector === undefined) return false;
   const found = await unless([isNotFound], getObject(client, resources.namespaces, { namespace: undefined, name: namespace }));
   return found !== undefined && describeMismatch(found.metadata?.labels ?? {}, selector) === undefined;
-}
-
-/** Asks about `create`, because a Role can limit the other verbs to the names of the users' Secrets. */
-async function mayUseSecrets(namespace: string, client: KubeClient): Promise<boolean> {
-  const apiVersion = 'authorization.k8s.io/v1';
-  const spec = { resourceAttributes: { namespace, verb: 'create', resource: 'secrets' } };
-  const body = { apiVersion, kind: 'SelfSubjectAccessReview', spec };
-  const review = await client.request({ method: 'POST', path: `/apis/${apiVersion}/selfsubjectaccessreviews`, body });
-  return (review as { readonly status: { readonly allowed: boolean } }).status.allowed;
 }

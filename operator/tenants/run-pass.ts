@@ -11,6 +11,7 @@ import { type Member, managersOf, type Outcome, readMember } from './members.ts'
 import type { Memory } from './memory.ts';
 import { checkNamespace, type NamespaceState } from './namespaces.ts';
 import type { PassContext } from './pass.ts';
+import { recordBindings } from './recorded-bindings.ts';
 import { explainFailure, reportOutcome, setFinalizer } from './report-outcome.ts';
 
 /** Returns when the next pass is due. */
@@ -30,6 +31,8 @@ export async function runPass(clusterKey: string, members: readonly Member[], me
   };
   for (const namespace of byNamespace.keys()) await isClosed(namespace);
   memory.namespaces = namespaces;
+  if (found.cluster !== undefined)
+    await recordBindings(found.cluster, namespaces, context.client).catch((error: unknown) => context.onError(clusterKey, error));
 
   const pass = { ...context, ...found, memory, clusterKey, members, managers: managersOf(members), isClosed };
   const due: Member[] = [];

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { ListObjectsV2Command, S3Client } from '@aws-sdk/client-s3';
-import type { V1Secret } from '@kubernetes/client-node';
+import type { KubernetesObject, V1Secret } from '@kubernetes/client-node';
+import { TENANT_BINDINGS } from '../../operator/api/annotations.ts';
 import { decodeData } from '../../operator/kube/secret-data.ts';
 import { blocksOf } from '../cluster/users-page.ts';
 import { FOUR_NODE_POOLS, startFourNodes } from './four-nodes.ts';
@@ -90,6 +91,66 @@ describe('a team', () => {
     await cluster.waitUntil('the remedy', async () => (await ready('message')).includes('kubectl openlake enable vision'));
     await run(/kubectl openlake enable [^']+/.exec(await ready('message'))?.[0] ?? 'false');
     await connect();
+  });
+
+  test("keeps its keys when the operator's ServiceAccount is renamed, until its RoleBinding is edited or deleted", async () => {
+    const { plane, namespace } = cluster;
+    const rename = async (account: string): Promise<void> => {
+      const release = ['--namespace', namespace, '--kubeconfig', plane.adminKubeconfig, '--reuse-values'];
+      await helmMust('upgrade', 'lake', operatorChart, ...release, '--set', `serviceAccount.name=${account}`);
+    };
+    const reach = (reason: string): Promise<void> => cluster.waitUntil(reason, async () => (await ready('reason')) === reason);
+    const followRemedy = async (): Promise<void> => {
+      await run(/kubectl openlake enable [^']+/.exec(await ready('message'))?.[0] ?? 'false');
+      await reach('InForce');
+      await cluster.waitUntil('access', mayList);
+    };
+    const setPolicy = (policy: object): Promise<string> =>
+      plane.kubectlMust(
+        '-n',
+        'vision',
+        'patch',
+        'openlakebucket',
+        'checkpoints',
+        '--type=merge',
+        '-p',
+        JSON.stringify({ spec: { policy } }),
+      );
+    const name = here('openlake-openlake-operator-tenant');
+    const setSubjects = (...subjects: readonly object[]): Promise<string> =>
+      plane.kubectlMust('-n', 'vision', 'patch', 'rolebinding', name, '--type=merge', '-p', JSON.stringify({ subjects }));
+    const auditors = { kind: 'Group', name: 'auditors' };
+    const record = async (): Promise<unknown> => ((await cluster.get()) as KubernetesObject).metadata?.annotations?.[TENANT_BINDINGS];
+    const first = await record();
+    // From here on, another field manager owns the subjects.
+    await setSubjects({ kind: 'ServiceAccount', name: 'lake-openlake-operator', namespace }, auditors);
+    await plane.kubectlMust('-n', 'vision', 'annotate', 'olu/trainer', 'check=now');
+    await cluster.waitUntil('the record of the binding', async () => (await record()) !== first);
+
+    await rename('second');
+    await reach('RoleBindingOutdated');
+    assert.match(await ready('message'), /does not name the ServiceAccount second /);
+    assert.ok(await mayList());
+    const AWS = await plane.kubectlMust('-n', 'vision', 'get', 'olu/trainer', '-o', 'jsonpath={.status.arn}');
+    const denial = { Effect: 'Deny', Principal: { AWS }, Action: 's3:ListBucket', Resource: 'arn:aws:s3:::checkpoints' };
+    await setPolicy({ Version: '2012-10-17', Statement: [denial] });
+    await cluster.waitUntil('the Deny to apply', async () => !(await mayList()));
+    await setPolicy({ Version: '2012-10-17', Statement: [{ ...denial, Action: 's3:ListBucketVersions' }] });
+    await followRemedy();
+    assert.equal(
+      await plane.kubectlMust('-n', 'vision', 'get', 'rolebinding', name, '-o', 'jsonpath={.subjects[*].name}'),
+      'second auditors',
+    );
+
+    await rename('third');
+    await reach('RoleBindingOutdated');
+    await setSubjects(auditors);
+    await reach('NamespaceNotEnabled');
+    await run(SUSPEND);
+    // The remedy also works if a binding of that name has another role, which cannot be changed.
+    await plane.kubectlMust('-n', 'vision', 'create', 'rolebinding', name, '--clusterrole=view', '--group=auditors');
+    await cluster.waitUntil('the lockout', async () => !(await mayList()));
+    await followRemedy();
   });
 
   test('loses its keys with its namespace, even if that was disabled first, and finds its bucket when it returns', async () => {

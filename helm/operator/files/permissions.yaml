@@ -212,3 +212,9 @@ cluster:
       - priorityclasses
     verbs:
       - get
+  - apiGroups:
+      - rbac.authorization.k8s.io
+    resources:
+      - rolebindings
+    verbs:
+      - get

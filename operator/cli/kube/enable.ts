@@ -4,7 +4,7 @@ import { stringify } from 'yaml';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { SelectorSpec } from '../../api/label-selector.ts';
 import { isConflict, isNotFound, unless } from '../../kube/errors.ts';
-import { getObject } from '../../kube/patch.ts';
+import { deleteObject, getObject } from '../../kube/patch.ts';
 import { type Resource, resourcePath, resources } from '../../kube/resources.ts';
 import { LocalError } from '../../local/local-error.ts';
 import type { Access } from './access.ts';
@@ -12,7 +12,6 @@ import { type Admission, admitNamespace } from './admit-namespace.ts';
 import { findCluster } from './find-cluster.ts';
 
 const RBAC = 'rbac.authorization.k8s.io';
-const ROLE_BINDINGS: Resource = { apiVersion: `${RBAC}/v1`, kind: 'RoleBinding', plural: 'rolebindings', namespaced: true };
 const CLUSTER_ROLES: Resource = { apiVersion: `${RBAC}/v1`, kind: 'ClusterRole', plural: 'clusterroles', namespaced: false };
 /** Each write of the cluster's status, and each concurrent call, can cause one conflict. */
 const MAX_ATTEMPTS = 10;
@@ -38,27 +37,34 @@ export async function enableNamespace(access: Access, { team, name, dryRun, prin
   );
   if (found?.metadata?.deletionTimestamp !== undefined)
     throw new LocalError(`Namespace ${team} is being deleted: expected an active namespace, or none`);
-  const binding = await tenantBinding(access, team);
+  const wanted = await tenantBinding(access, team);
+  const place = { namespace: team, name: wanted.roleRef.name };
+  const present = (await unless([isNotFound], getObject(client, resources.roleBindings, place))) as V1RoleBinding | undefined;
+  const hasOtherRole = present !== undefined && (present.roleRef.kind !== wanted.roleRef.kind || present.roleRef.name !== place.name);
+  const binding = present === undefined || hasOtherRole ? wanted : withOtherSubjects(wanted, present);
   const { labels, selector } = await admit(access, { cluster, team, labels: found?.metadata?.labels ?? {}, dryRun });
   const namespace = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: team, ...(Object.keys(labels).length > 0 && { labels }) } };
   const apply = (resource: Resource, body: KubernetesObject): Promise<unknown> =>
     client.request({
       method: 'PATCH',
       path: resourcePath(resource, body.metadata ?? {}),
-      // A field manager for each cluster, so that the labels for another cluster stay.
-      query: { fieldManager: `openlake-enable-${home}-${cluster}` },
+      // A field manager for each cluster, so that the labels for another cluster stay. Whoever applied the RoleBinding owns its subjects.
+      query: { fieldManager: `openlake-enable-${home}-${cluster}`, force: resource === resources.roleBindings },
       body,
       contentType: 'application/apply-patch+yaml',
     });
   if (!dryRun) {
     await apply(resources.namespaces, namespace);
-    await apply(ROLE_BINDINGS, binding);
+    // The role of a binding is immutable.
+    if (hasOtherRole) await deleteObject(client, resources.roleBindings, { ...place, uid: present.metadata?.uid ?? '' });
+    await apply(resources.roleBindings, binding);
   }
   // Comments, so that the whole output is YAML.
   const comments = [
     dryRun
       ? `dry run: nothing was changed; this enables namespace ${team} for cluster ${home}/${cluster}`
       : `namespace ${team} is enabled for cluster ${home}/${cluster}`,
+    ...(hasOtherRole ? [`this replaces the RoleBinding ${place.name} to ${present.roleRef.kind} ${present.roleRef.name}`] : []),
     ...(selector === undefined
       ? []
       : [`keep this in the cluster's manifest, as spec.allowedNamespaces: ${JSON.stringify({ from: 'Selector', selector })}`]),
@@ -101,17 +107,24 @@ function asMergePatch(selector: SelectorSpec): object {
   return { from: 'Selector', selector: { matchLabels: null, ...selector } };
 }
 
+/** An apply replaces the whole list. Other ServiceAccounts of the operator's namespace are taken for its former ones, and lose the role. */
+function withOtherSubjects(wanted: V1RoleBinding, { subjects: present = [] }: V1RoleBinding): V1RoleBinding {
+  const { subjects = [] } = wanted;
+  const others = present.filter(({ kind, namespace }) => kind !== 'ServiceAccount' || namespace !== subjects[0]?.namespace);
+  return { ...wanted, subjects: [...subjects, ...others] };
+}
+
 /** The names depend on the Helm release, which the chart's RoleBinding in the cluster's namespace identifies. */
 async function tenantBinding({ client, namespace }: Access, team: string): Promise<V1RoleBinding> {
   const { items } = (await client.request({
     method: 'GET',
-    path: resourcePath(ROLE_BINDINGS, { namespace }),
+    path: resourcePath(resources.roleBindings, { namespace }),
     query: { labelSelector: 'app.kubernetes.io/name=openlake-operator' },
   })) as V1RoleBindingList;
   for (const { roleRef, subjects = [] } of items) {
     const name = `${subjects[0]?.namespace}-${roleRef.name}-tenant`;
     if ((await unless([isNotFound], getObject(client, CLUSTER_ROLES, { namespace: undefined, name }))) === undefined) continue;
-    const { apiVersion, kind } = ROLE_BINDINGS;
+    const { apiVersion, kind } = resources.roleBindings;
     return { apiVersion, kind, metadata: { name, namespace: team }, roleRef: { apiGroup: RBAC, kind: CLUSTER_ROLES.kind, name }, subjects };
   }
   throw new LocalError(

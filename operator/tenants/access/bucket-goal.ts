@@ -1,10 +1,11 @@
 /** The policy that a bucket is to have. While that of its spec is invalid, it is the previous one with each new Deny that is valid. Pure. */
 import { hasReason } from '../../../node/client/error-reasons.ts';
-import { documentOf, isAllow, statementsOf, uncovered } from '../../../node/policy/json-statements.ts';
+import { documentOf, except, isAllow, statementsOf, uncovered } from '../../../node/policy/json-statements.ts';
 import { bindPolicy, type Directory, principalsOf, storedStatementsOf } from '../../../node/policy/missing-principals.ts';
 import { parseName, replacePrincipals } from '../../../node/policy/principals.ts';
 import { withComplianceRule } from '../bucket/compliance-lock.ts';
 import { mayBeOfResource } from '../user/user-name.ts';
+import { onlyRevocations } from './only-revocations.ts';
 import type { Stored, WantedBucket } from './state.ts';
 
 /** Each takes a round of the pass. */
@@ -35,6 +36,18 @@ export function directoryOf({ account, principals }: Stored, policy: string, tak
 }
 
 export function bucketGoal(bucket: WantedBucket, stored: Stored, directory: Directory): BucketGoal {
+  const goal = wholeGoal(bucket, stored, directory);
+  const present = stored.buckets.get(bucket.name)?.policy ?? '';
+  if (bucket.onlyRevokes !== true || goal.document === present) return goal;
+  const previous = storedStatementsOf(present, directory);
+  const next = onlyRevocations(previous, statementsOf(goal.document));
+  const document = documentOf(next);
+  const isSame = except(next, previous).length === 0 && except(previous, next).length === 0;
+  const isRefused = stored.refusals.get(`bucket/${bucket.name}`)?.has(document) === true;
+  return { ...goal, document: isSame || isRefused ? present : document };
+}
+
+function wholeGoal(bucket: WantedBucket, stored: Stored, directory: Directory): BucketGoal {
   const { name, policy } = bucket;
   const present = stored.buckets.get(name)?.policy ?? '';
   const refusals = stored.refusals.get(`bucket/${name}`);

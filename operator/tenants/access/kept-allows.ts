@@ -22,6 +22,12 @@ function distance(statement: Statement, text: string): number {
   return text.includes(bucket ?? '') ? words.filter((word) => !present.has(word)).length / words.length : 1;
 }
 
+/** Each Allow of a stored policy as JSON, without the mark. */
+export function describeAllows(document: string): readonly string[] {
+  const allows = json.userStatementsOf(document).filter((one) => json.isAllow(one) && !isMark(one));
+  return json.statementsOf(json.documentOf(allows)).map((one) => JSON.stringify(one));
+}
+
 /** With the mark, which grants nothing: every user may call its action. `valid`: the statements of the user's other policies. */
 export function keptAllows({ name, text }: Policy, { invalid, stored, valid }: Context): readonly Statement[] {
   const all = stored.flatMap((policy) => json.userStatementsOf(policy.text).map((one) => ({ one, from: policy.name })));

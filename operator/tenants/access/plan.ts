@@ -45,7 +45,8 @@ export function planAccess(wanted: Wanted, stored: Stored): Plan {
     if (namespace !== bucket.namespace) continue;
     const directory = directoryOf(stored, present, taken);
     const goal = bucket.isPaused ? undefined : bucketGoal(bucket, stored, directory);
-    if (goal === undefined || (goal.problem !== undefined && !(bucket.isOmitted && goal.isRestricted === true))) frozen.push(name);
+    const isRejected = goal?.problem !== undefined && !(bucket.isOmitted && goal.isRestricted === true);
+    if (goal === undefined || isRejected || bucket.onlyRevokes === true) frozen.push(name);
     if (goal !== undefined) buckets.set(name, goal);
     if (goal === undefined || goal.document === present) continue;
     const statements = { stored: storedStatementsOf(present, directory), goal: statementsOf(goal.document) };
@@ -68,13 +69,13 @@ export function planAccess(wanted: Wanted, stored: Stored): Plan {
   const changes = orderChanges(policies);
   const limiting = changes.filter(({ stage }) => stage === 'addDeny' || stage === 'removeAllow');
   const changing = new Set(policies.map(({ userArn }) => userArn));
-  const verdicts = goals.map(({ user, own, goal: { problems, held } }) => {
+  const verdicts = goals.map(({ user, own, goal: { documents: _documents, ...goal } }) => {
     // Another namespace can name any user, so its failure must not keep them from their keys.
     const limits = ({ policy, statement, isStuck }: Change): boolean =>
       policy.userArn === undefined
         ? mayConcern(statement, own.arn) && (!isStuck || [home, user.namespace].includes(stored.buckets.get(policy.name)?.namespace ?? ''))
         : policy.userArn === own.arn;
-    return { user, own, verdict: { problems, held, mayHaveKeys: !limiting.some(limits), isWaiting: changing.has(own.arn) } };
+    return { user, own, verdict: { ...goal, mayHaveKeys: !limiting.some(limits), isWaiting: changing.has(own.arn) } };
   });
   const isOpen = (step: Step): boolean =>
     !stored.failures.has(step.holder) && !('document' in step && stored.refusals.get(step.holder)?.has(step.document) === true);

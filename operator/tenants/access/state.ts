@@ -12,6 +12,8 @@ export type WantedBucket = {
   readonly isOmitted: boolean;
   /** Whether the resource cannot be applied. Its bucket is then left as it is, and no grant to it grows. */
   readonly isPaused: boolean;
+  /** Whether a change of its policy applies only as far as it takes access away. No grant to it grows. */
+  readonly onlyRevokes?: boolean;
   readonly deniesComplianceLock: boolean;
 };
 

@@ -10,7 +10,7 @@ import * as json from '../../../node/policy/json-statements.ts';
 import { problemOf } from '../../../node/policy/missing-principals.ts';
 import { readUserPolicy } from '../../../node/policy/user-policy.ts';
 import { accessPolicy } from '../user/access-policy.ts';
-import { isMark, keptAllows } from './kept-allows.ts';
+import { describeAllows, isMark, keptAllows } from './kept-allows.ts';
 import type { Stored, WantedUser } from './state.ts';
 
 /** Release 0.4.0 denied a whole bucket in it while that bucket's policy was rejected. */
@@ -24,6 +24,8 @@ export type UserGoal = {
   /** By policy name, for all that are stored or wanted, apart from the lockout. */
   readonly documents: ReadonlyMap<string, string>;
   readonly problems: readonly string[];
+  /** The Allows that stay in effect in place of the rejected `spec.policies`. */
+  readonly kept?: readonly { readonly policy: string; readonly statement: string }[];
   /** The frozen buckets on which the user lacks something. */
   readonly held: readonly string[];
 };
@@ -47,15 +49,14 @@ export function userGoal(user: WantedUser, { stored, home, frozen, undenied }: C
       problem: isHome ? (checkPolicy(text) ?? refusals?.get(text)?.message) : ONLY_AT_HOME,
     })),
   ];
-  const problems = wanted.flatMap(({ field, problem }) => (problem === undefined ? [] : [`${field}: ${problem}`]));
+  const invalid = wanted.filter(({ problem }) => problem !== undefined);
   const texts = new Map([...present.keys()].map((name) => [name, '']));
   for (const { name, text } of wanted) texts.set(name, text);
-  if (problems.length === 0 && [...texts].every(([name, text]) => text === (present.get(name) ?? '')))
-    return { documents: texts, problems, held: [] };
+  if (invalid.length === 0 && [...texts].every(([name, text]) => text === (present.get(name) ?? '')))
+    return { documents: texts, problems: [], held: [] };
 
   const before = [...present.values()].flatMap(json.userStatementsOf);
   const allowed = before.filter((one) => json.isAllow(one) && !isMark(one));
-  const invalid = wanted.filter(({ problem }) => problem !== undefined);
   // Until the Deny that a policy may be meant to have is in effect, any new Allow could exceed the spec.
   const isMissing = (one: json.JsonStatement): boolean => !json.isAllow(one) && (!isValid(one) || json.uncovered([one], before).length > 0);
   const written = invalid.flatMap(({ text }) => (text === '' ? [] : [json.userStatementsOf(text)]));
@@ -98,7 +99,7 @@ export function userGoal(user: WantedUser, { stored, home, frozen, undenied }: C
   const first = new Map([...texts.keys()].map((name) => [name, goalOf(name, isFrozen)]));
   const refused = wanted.flatMap(({ name, field, problem }) => {
     const refusal = problem === undefined ? refusals?.get(first.get(name) ?? '') : undefined;
-    return refusal === undefined ? [] : [`${field}: ${refusal.message}`];
+    return refusal === undefined ? [] : [{ name, field, problem: refusal.message }];
   });
   const documents = [...first].map(([name, document]) => {
     if (refusals?.has(document) !== true) return [name, refused.length > 0 ? goalOf(name, true) : document] as const;
@@ -106,7 +107,12 @@ export function userGoal(user: WantedUser, { stored, home, frozen, undenied }: C
     const last = name === BUCKETS_POLICY ? '' : (present.get(name) ?? '');
     return [name, refusals.has(goalOf(name, true)) ? last : goalOf(name, true)] as const;
   });
-  return { documents: new Map(documents), problems: [...problems, ...refused], held: [...held] };
+  const [goals, rejected] = [new Map(documents), [...invalid, ...refused]];
+  const problems = rejected.map(({ field, problem }) => `${field}: ${problem}`);
+  const kept = rejected
+    .filter(({ name }) => name !== BUCKETS_POLICY)
+    .flatMap(({ name, field }) => describeAllows(goals.get(name) ?? '').map((statement) => ({ policy: field, statement })));
+  return { documents: goals, problems, kept, held: [...held] };
 }
 
 const isValid = (one: json.JsonStatement): boolean => checkPolicy(json.documentOf([one])) === undefined;

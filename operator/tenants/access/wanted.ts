@@ -5,7 +5,7 @@ import { listObjects } from '../../kube/patch.ts';
 import { resources } from '../../kube/resources.ts';
 import { deniesComplianceLock } from '../bucket/compliance-lock.ts';
 import { type Bucket, keyOf, type Member, readMember, type User } from '../members.ts';
-import type { NamespaceState } from '../namespaces.ts';
+import { isOutdated, type NamespaceState } from '../namespaces.ts';
 import type { ClusterPass } from '../pass.ts';
 import { policyText } from '../policy-text.ts';
 import { isNameOfResource } from '../user/user-name.ts';
@@ -23,12 +23,14 @@ export function wantedAccess({ members, cluster, namespaces, managers, isClaimed
   const wantedBucket = (bucket: Bucket): WantedBucket => {
     const { storedName, namespace, spec, isDeleted, problems } = bucket;
     const isLeft = isDeleted || (spec.policy === undefined && spec.omittedSettings !== 'Remove');
+    const onlyRevokes = isOutdated(namespaces.get(namespace));
     return {
       name: storedName,
       namespace,
       policy: isLeft ? undefined : policyText(spec.policy),
       isOmitted: isDeleted || spec.policy === undefined,
-      isPaused: lacks(bucket) || (!isLeft && (problems !== '' || !isClaimed(bucket))),
+      isPaused: (lacks(bucket) && !onlyRevokes) || (!isLeft && (problems !== '' || !isClaimed(bucket))),
+      onlyRevokes,
       deniesComplianceLock: deniesComplianceLock(cluster, namespace),
     };
   };

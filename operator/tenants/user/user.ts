@@ -45,7 +45,8 @@ export async function concludeUser(user: User, pass: UserPass): Promise<Outcome<
   const ready = keys.ready.status === true ? (shortfall ?? unlimited ?? withLimits(keys.ready, own)) : keys.ready;
   const isStalled = !['InForce', 'BucketsMissing', 'StorageUnavailable'].includes(ready.reason);
   const retry = unlimited?.reason === 'NodesTooOld' && { requeueAfterMs: Math.min(LIMIT_RETRY_MS, keys.requeueAfterMs ?? LIMIT_RETRY_MS) };
-  return { ...keys, ...retry, ready, isStalled, status: { ...keys.status, userName, arn: own.arn } };
+  const keptAllows = verdict.kept?.length ? [...verdict.kept] : undefined;
+  return { ...keys, ...retry, ready, isStalled, status: { ...keys.status, userName, arn: own.arn, keptAllows } };
 }
 
 /** Whether the deletion of a resource is complete although its user remains. */
@@ -63,8 +64,14 @@ function withLimits(ready: Finding, { rateLimits = {} }: StoredUser): Finding {
 }
 
 /** What could not be granted. */
-function findShortfall({ namespace, spec }: User, { problems, held, isWaiting }: UserVerdict, pass: UserPass): Finding | undefined {
-  if (problems.length > 0) return no('PolicyRefused', problems.join('; '));
+function findShortfall(
+  { namespace, spec }: User,
+  { problems, kept = [], held, isWaiting }: UserVerdict,
+  pass: UserPass,
+): Finding | undefined {
+  const stillAllowed = kept.map(({ policy, statement }) => `${policy} keeps ${statement}`).join(', ');
+  const note = kept.length === 0 ? [] : [`until that is corrected, status.keptAllows stay in effect: ${stillAllowed}`];
+  if (problems.length > 0) return no('PolicyRefused', [...problems, ...note].join('; '));
   const ownerOf = (name: string) => pass.stored.buckets.get(pass.managers.get(keyOf('bucket', { namespace, name }))?.storedName ?? '');
   const missing = spec.buckets.map(({ name }) => name).filter((name) => ownerOf(name)?.namespace !== namespace);
   const causes = [

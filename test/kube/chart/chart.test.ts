@@ -50,6 +50,7 @@ test('the operator gets a role in each watched namespace, and only the cluster-w
     { apiGroups: [''], resources: ['events'], verbs: ['create'] },
     { apiGroups: [''], resources: ['namespaces'], verbs: ['get'] },
     { apiGroups: ['scheduling.k8s.io'], resources: ['priorityclasses'], verbs: ['get'] },
+    { apiGroups: ['rbac.authorization.k8s.io'], resources: ['rolebindings'], verbs: ['get'] },
   ]);
 });
 

@@ -91,6 +91,22 @@ test('a mistake in a split, in a merge or beside a new policy takes nothing away
   }
 });
 
+test('the verdict names each Allow that a rejected policy holds, in any position, and no other', () => {
+  const { model } = cluster();
+  const keptBy = (...policies: readonly string[]) => model.run(wanted([wantedUser('home.job', { policies })]))?.users.get('home.job')?.kept;
+  const writing = reading('b', { Action: 's3:PutObject' });
+  const mistyped = policyOf(reading('a', { Action: 'GetObject' }));
+  const heldBy = (policy: string) =>
+    [reading('a', { Resource: ['arn:aws:s3:::a/*'] }), { ...writing, Resource: ['arn:aws:s3:::b/*'] }].map((one) => ({
+      policy,
+      statement: JSON.stringify(one),
+    }));
+  keptBy(policyOf(reading('a'), writing), valid('c'));
+  assert.deepEqual(keptBy(mistyped, valid('c')), heldBy('spec.policies[0]'));
+  assert.deepEqual(keptBy(valid('c'), mistyped), heldBy('spec.policies[1]'));
+  assert.equal(keptBy(valid('c'), valid('a')), undefined);
+});
+
 test('a statement that an invalid policy shared with another outlasts that one', () => {
   const { apply } = cluster();
   const [first, second] = [policyOf(reading('a'), reading('b')), policyOf(reading('a'), reading('c'))];

@@ -64,7 +64,9 @@ test('a user gets all the buckets and policies that a resource can have', async 
 
   // A policy that is too long leaves the previous one, and does not affect the others.
   const policies = [policyOf('other-0', 20_481), policyOf('other-1', 200)];
-  const { conditions } = await tenants.apply(job, { buckets: MAX_BUCKETS, policies }, 'PolicyRefused');
+  const { conditions, keptAllows } = await tenants.apply(job, { buckets: MAX_BUCKETS, policies }, 'PolicyRefused');
+  assert.match(keptAllows?.map(({ policy, statement }) => `${policy} ${statement}`).join() ?? '', /^spec\.policies\[0\] .*other-0/);
+  assert.match(conditions?.[0]?.message ?? '', /status\.keptAllows stay in effect: spec\.policies\[0\] keeps /);
   assert.match(conditions?.[0]?.message ?? '', /^spec\.policies\[0\]: LimitExceeded: Maximum policy size of 20480 bytes/);
   const rights = await Promise.all([MAX_BUCKETS[31]?.name ?? '', 'other-0', 'other-1', 'other-2'].map((name) => mayList(client, name)));
   assert.deepEqual(rights, [true, true, true, false]);
