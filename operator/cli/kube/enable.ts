@@ -48,7 +48,7 @@ export async function enableNamespace(access: Access, { team, name, dryRun, prin
     client.request({
       method: 'PATCH',
       path: resourcePath(resource, body.metadata ?? {}),
-      // A field manager for each cluster, so that the labels for another cluster stay. Whoever applied the RoleBinding owns its subjects.
+      // A field manager for each cluster, so that the labels for another cluster stay. Another one may own the subjects of the RoleBinding.
       query: { fieldManager: `openlake-enable-${home}-${cluster}`, force: resource === resources.roleBindings },
       body,
       contentType: 'application/apply-patch+yaml',
