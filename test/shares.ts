@@ -30,7 +30,12 @@ export const SHARES = [
   },
   {
     name: 'cluster',
-    folders: ['node', ':!node/console/app', `:!${STATEMENTS}`, ...below('native', 'addon', 'folder', 'http', 'node', 'object', 'policy', 'qos')],
+    folders: [
+      'node',
+      ':!node/console/app',
+      `:!${STATEMENTS}`,
+      ...below('native', 'addon', 'folder', 'http', 'node', 'object', 'policy', 'qos'),
+    ],
   },
   {
     name: 'release-build',
@@ -65,7 +70,10 @@ const SHARE_BY_NAME: readonly (readonly [RegExp, ShareName])[] = [
   [/^native\/python\/tests\/(engines\/|released .* engines$)/, 'engines'],
   [/^native\/python\/tests\/(torch\/|released .* torch$)/, 'torch'],
   [/^native\/python\/|^mypy$|Python extension$/, 'python'],
-  [/^test\/(operator\/tenants\/|kube\/(chart\/|tls\/|(console|linked-buckets|plugin|restore|teams|tenants|\w+-pages?)\.))/, 'tenants'],
+  [
+    /^test\/(operator\/tenants\/|kube\/(chart\/|tls\/|(console|linked-buckets|plugin|restore|team-changes|teams|tenants|\w+-pages?)\.))/,
+    'tenants',
+  ],
   [/^test\/kube\//, 'kube'],
   [/^test\/linked\/|\/(linked_buckets|features)\.rs$/, 'linked'],
   [/macOS$|^ARM |^shuffle /, 'platforms'],

@@ -190,6 +190,7 @@ spec:
                       minimum: 1
                       maximum: 100
                       description: Default retention period in years.
+                  x-kubernetes-preserve-unknown-fields: true
                   description: "Enables Object Lock and versioning. Cannot be disabled again. `{}`: no default retention."
                 encryption:
                   type: object
@@ -214,6 +215,7 @@ spec:
                       type: integer
                       minimum: 0
                       description: Maximum number of objects.
+                  x-kubernetes-preserve-unknown-fields: true
                   description: "Quota of the bucket. `{}`: no limits."
                 rateLimit:
                   type: object
@@ -229,6 +231,7 @@ spec:
                         - type: string
                       x-kubernetes-int-or-string: true
                       maxLength: 32
+                  x-kubernetes-preserve-unknown-fields: true
                   description: "Rate limit of the bucket, for all users but the root user together. `{}`: no limit."
                 etag:
                   type: string
@@ -275,6 +278,7 @@ spec:
                             type: integer
                             minimum: 1
                             description: Matches objects smaller than this, in bytes.
+                        x-kubernetes-preserve-unknown-fields: true
                         default: {}
                       expiration:
                         type: object
@@ -291,6 +295,7 @@ spec:
                           expiredObjectDeleteMarker:
                             type: boolean
                             description: Removes delete markers with no noncurrent versions.
+                        x-kubernetes-preserve-unknown-fields: true
                       noncurrentVersionExpiration:
                         type: object
                         properties:
@@ -304,6 +309,7 @@ spec:
                             minimum: 1
                             maximum: 100
                             description: Number of noncurrent versions of each object to retain.
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - noncurrentDays
                       abortIncompleteMultipartUpload:
@@ -314,8 +320,10 @@ spec:
                             minimum: 1
                             maximum: 36500
                             description: Number of days after which an incomplete multipart upload is aborted.
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - daysAfterInitiation
+                    x-kubernetes-preserve-unknown-fields: true
                   maxItems: 100
                   description: "Lifecycle rules. `[]`: none."
                 policy:
@@ -483,10 +491,12 @@ spec:
                             minimum: 1
                             maximum: 36500
                             description: Age in days at which the remote deletes an object.
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - days
                       maxItems: 32
                       description: The remote's own expiration rules. An object that they have removed is neither reported nor repaired, and `ReadOnly` and `WriteBack` delete it here too. After a change of the mode, a rule holds such deletions until it is confirmed.
+                  x-kubernetes-preserve-unknown-fields: true
                   description: Links the bucket to a remote bucket. Removing it unlinks the bucket, unless that would leave data behind.
                   required:
                     - name
@@ -1343,6 +1353,12 @@ spec:
                             - Require
                           default: Auto
                           description: "TLS for S3 clients. `Accept`: HTTPS and HTTP on the same port. `Require`: HTTP is rejected, except for probes. `Auto`: `Accept` if `secretRef` or `issuerRef` is set, or if cert-manager was installed when the cluster was created; otherwise `Disabled`. Changes are applied without restarts."
+                        endpointScheme:
+                          type: string
+                          enum:
+                            - Auto
+                            - HTTPS
+                          description: "Scheme of the endpoint in the status and in users' Secrets. `Auto`, the default: `https://` only if TLS is required. `HTTPS`: as soon as all nodes accept TLS. No effect while TLS is disabled."
                         secretRef:
                           type: object
                           properties:
@@ -1458,10 +1474,12 @@ spec:
                                   type: string
                                   maxLength: 63
                                 maxItems: 64
+                            x-kubernetes-preserve-unknown-fields: true
                             required:
                               - key
                               - operator
                           maxItems: 16
+                      x-kubernetes-preserve-unknown-fields: true
                       description: "Label selector for namespaces. Used with `from: Selector`."
                     complianceLock:
                       type: string
@@ -1469,6 +1487,7 @@ spec:
                         - Allow
                         - Deny
                       description: Whether other namespaces may use Object Lock in COMPLIANCE mode, which no administrator can override. Defaults to `Allow`. `Deny` does not remove a default retention that a bucket already has.
+                  x-kubernetes-preserve-unknown-fields: true
                   default:
                     from: Same
                 rateLimits:
@@ -1499,6 +1518,7 @@ spec:
                           - type: string
                         x-kubernetes-int-or-string: true
                         maxLength: 32
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - kind
                       - name
@@ -1772,6 +1792,7 @@ spec:
                               minItems: 1
                               maxItems: 3
                               description: Allowed modes of a link. Defaults to all three. Without `WriteBack`, a link deletes only the remote objects that it uploaded.
+                          x-kubernetes-preserve-unknown-fields: true
                           required:
                             - namespace
                             - bucket
@@ -3323,6 +3344,7 @@ spec:
                           - WriteOnly
                           - ReadWrite
                         description: "`ReadOnly`: list and read. `WriteOnly`: upload. `ReadWrite`: both, and delete (not noncurrent versions)."
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - name
                       - access
@@ -3353,6 +3375,7 @@ spec:
                         - type: string
                       x-kubernetes-int-or-string: true
                       maxLength: 32
+                  x-kubernetes-preserve-unknown-fields: true
                   description: Rate limit of the user, for all their keys together. An administrator's lower rate takes precedence.
                 secretName:
                   type: string
@@ -3372,6 +3395,7 @@ spec:
                       maximum: 31536000
                       default: 86400
                       description: How long the previous access key remains valid after a rotation.
+                  x-kubernetes-preserve-unknown-fields: true
                   default:
                     gracePeriodSeconds: 86400
               required:

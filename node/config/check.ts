@@ -127,14 +127,20 @@ function walkObject(schema: Schema, value: unknown, place: Place): unknown {
     if (typeof schema.additionalProperties === 'object') {
       result[key] = walk(schema.additionalProperties, given[key], { ...place, path: join(place.path, key) });
     } else if (schema.additionalProperties === false && place.problems.length < MAX_PROBLEMS) {
-      place.problems.push({
-        path: join(place.path, shownKey(key)),
-        value: new Unshown(' is an unknown key'),
-        expected: expectedKey(key, { known: Object.keys(properties), elsewhere: placesOf(key, place.root) }),
-      });
+      place.problems.push(unknownKey(key, { ...place, schema }));
     }
   }
   return result;
+}
+
+/** The problem of a key that the table at `path` does not have. It may belong into a table of `root`, which defaults to the same one. */
+export function unknownKey(key: string, at: { readonly schema: Schema; readonly path: string; readonly root?: Schema }): Problem {
+  const { schema, path, root = schema } = at;
+  return {
+    path: join(path, shownKey(key)),
+    value: new Unshown(' is an unknown key'),
+    expected: expectedKey(key, { known: Object.keys(schema.properties ?? {}), elsewhere: placesOf(key, root) }),
+  };
 }
 
 function walkArray(schema: Schema, value: unknown, place: Place): unknown {

@@ -8,6 +8,7 @@ import { SIZE_PATTERN } from './quantity.ts';
 import { RateLimitField } from './rate-limit.ts';
 import { RemoteBucket, RemoteName } from './remotes.ts';
 import { ClusterReference, PolicyDocument, TENANT_VERSION, tenantStatus } from './tenant.ts';
+import { guarded } from './unknown-fields.ts';
 
 export const BUCKET_KIND = 'OpenLakeBucket';
 export const BUCKET_PLURAL = 'openlakebuckets';
@@ -46,7 +47,7 @@ const LifecycleRule = Type.Object(
         objectSizeGreaterThan: Type.Optional(Type.Integer({ minimum: 0, description: 'Matches objects larger than this, in bytes.' })),
         objectSizeLessThan: Type.Optional(Type.Integer({ minimum: 1, description: 'Matches objects smaller than this, in bytes.' })),
       },
-      { ...closed, default: {} },
+      { ...guarded, default: {} },
     ),
     expiration: Type.Optional(
       Type.Object(
@@ -55,7 +56,7 @@ const LifecycleRule = Type.Object(
           date: Type.Optional(Type.String({ maxLength: 40, description: 'Expiration date at midnight UTC: `2030-01-01T00:00:00Z`.' })),
           expiredObjectDeleteMarker: Type.Optional(Type.Boolean({ description: 'Removes delete markers with no noncurrent versions.' })),
         },
-        closed,
+        guarded,
       ),
     ),
     noncurrentVersionExpiration: Type.Optional(
@@ -70,7 +71,7 @@ const LifecycleRule = Type.Object(
             Type.Integer({ minimum: 1, maximum: 100, description: 'Number of noncurrent versions of each object to retain.' }),
           ),
         },
-        closed,
+        guarded,
       ),
     ),
     abortIncompleteMultipartUpload: Type.Optional(
@@ -82,11 +83,11 @@ const LifecycleRule = Type.Object(
             description: 'Number of days after which an incomplete multipart upload is aborted.',
           }),
         },
-        closed,
+        guarded,
       ),
     ),
   },
-  closed,
+  guarded,
 );
 
 const Words = (description: string) =>
@@ -111,7 +112,7 @@ const RemoteExpiration = Type.Object(
     ),
     days: Type.Integer({ minimum: 1, maximum: MAX_EXPIRATION_DAYS, description: 'Age in days at which the remote deletes an object.' }),
   },
-  closed,
+  guarded,
 );
 
 const Link = Type.Object(
@@ -177,7 +178,7 @@ const Link = Type.Object(
       }),
     ),
   },
-  { ...closed, description: 'Links the bucket to a remote bucket. Removing it unlinks the bucket, unless that would leave data behind.' },
+  { ...guarded, description: 'Links the bucket to a remote bucket. Removing it unlinks the bucket, unless that would leave data behind.' },
 );
 
 export type LinkSpec = Type.Static<typeof Link>;
@@ -226,7 +227,7 @@ export const BucketSpecSchema = Type.Object(
           years: Type.Optional(Type.Integer({ minimum: 1, maximum: 100, description: 'Default retention period in years.' })),
         },
         {
-          ...closed,
+          ...guarded,
           description: 'Enables Object Lock and versioning. Cannot be disabled again. `{}`: no default retention.',
         },
       ),
@@ -243,7 +244,7 @@ export const BucketSpecSchema = Type.Object(
           maxBytes: Type.Optional(Bytes(0, 'Maximum total size, such as `500Gi`.')),
           maxObjects: Type.Optional(Type.Integer({ minimum: 0, description: 'Maximum number of objects.' })),
         },
-        { ...closed, description: 'Quota of the bucket. `{}`: no limits.' },
+        { ...guarded, description: 'Quota of the bucket. `{}`: no limits.' },
       ),
     ),
     rateLimit: Type.Optional(RateLimitField('Rate limit of the bucket, for all users but the root user together. `{}`: no limit.')),

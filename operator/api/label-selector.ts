@@ -4,7 +4,7 @@ import { Strings } from './pod.ts';
 
 const closed = { additionalProperties: false } as const;
 
-export const LabelSelector = (description: string) =>
+export const LabelSelector = (description: string, strictness: typeof closed = closed) =>
   Type.Object(
     {
       matchLabels: Type.Optional(Strings(32)),
@@ -16,13 +16,13 @@ export const LabelSelector = (description: string) =>
               operator: Type.Enum(['In', 'NotIn', 'Exists', 'DoesNotExist']),
               values: Type.Optional(Type.Array(Type.String({ maxLength: 63 }), { maxItems: 64 })),
             },
-            closed,
+            strictness,
           ),
           { maxItems: 16 },
         ),
       ),
     },
-    { ...closed, description },
+    { ...strictness, description },
   );
 
 export type SelectorSpec = Type.Static<ReturnType<typeof LabelSelector>>;

@@ -17,6 +17,11 @@ export function readQuantity(quantity: string): number {
   return Number(number) * (binary === undefined ? 10 ** (DECIMAL_EXPONENTS[prefix] ?? 0) : 1024 ** ('KMGTPE'.indexOf(prefix) + 1));
 }
 
+/** Whether Kubernetes can parse it. It knows fewer units than `readSize`. */
+export function isQuantity(quantity: string | number): boolean {
+  return typeof quantity === 'number' || /^[-+]?(?=.)\d*\.?\d*([KMGTPE]i|[numkMGTPE]|[eE][-+]?\d+)?$/.test(quantity.trim());
+}
+
 /** A CEL expression for the Kubernetes quantity of a field that matches `SIZE_PATTERN`. */
 export function celQuantity(field: string): string {
   const suffixes = "replace('B', '').replace(' ', '').replace('K', 'k').replace('kI', 'KI').replace('I', 'i')";

@@ -3,8 +3,7 @@ import { Type } from 'typebox';
 import type { Problem } from '../../node/config/check.ts';
 import { BYTE_RATE_FORMS, type RateLimit, readByteRate } from '../../node/text/rate-limit.ts';
 import { SIZE_PATTERN } from './quantity.ts';
-
-const closed = { additionalProperties: false } as const;
+import { guarded } from './unknown-fields.ts';
 
 const rates = {
   requestsPerSecond: Type.Optional(Type.Integer({ minimum: 1, description: 'Maximum rate of S3 requests, across all nodes.' })),
@@ -18,7 +17,7 @@ const rates = {
   ),
 };
 
-export const RateLimitField = (description: string) => Type.Object(rates, { ...closed, description });
+export const RateLimitField = (description: string) => Type.Object(rates, { ...guarded, description });
 export type RateLimitSpec = Type.Static<ReturnType<typeof RateLimitField>>;
 
 export const ClusterRateLimits = Type.Array(
@@ -33,7 +32,7 @@ export const ClusterRateLimits = Type.Array(
       }),
       ...rates,
     },
-    closed,
+    guarded,
   ),
   {
     maxItems: 256,

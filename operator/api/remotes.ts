@@ -21,6 +21,7 @@ import {
 } from '../../node/config/remotes.ts';
 import { LINK_MODES } from '../../node/text/link-options.ts';
 import { SecretField } from './encryption.ts';
+import { guarded } from './unknown-fields.ts';
 
 const NEEDS_UPGRADE = 'Set it only after an upgrade from 0.4.0 is complete, because older nodes then ignore all remotes.';
 const closed = { additionalProperties: false } as const;
@@ -88,7 +89,7 @@ const AllowRule = Type.Object(
       }),
     ),
   },
-  closed,
+  guarded,
 );
 
 export const Remote = Type.Object(

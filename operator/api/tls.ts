@@ -48,6 +48,13 @@ const S3TlsSettings = Type.Object(
         '`Accept` if `secretRef` or `issuerRef` is set, or if cert-manager was installed when the cluster was created; otherwise ' +
         '`Disabled`. Changes are applied without restarts.',
     }),
+    endpointScheme: Type.Optional(
+      Type.Enum(['Auto', 'HTTPS'], {
+        description:
+          "Scheme of the endpoint in the status and in users' Secrets. `Auto`, the default: `https://` only if TLS is required. " +
+          '`HTTPS`: as soon as all nodes accept TLS. No effect while TLS is disabled.',
+      }),
+    ),
     secretRef: Type.Optional(
       Type.Object(
         { name: SecretName },

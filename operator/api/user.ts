@@ -3,6 +3,7 @@ import { Type } from 'typebox';
 import { GROUP } from './cluster.ts';
 import { RateLimitField } from './rate-limit.ts';
 import { ClusterReference, PolicyDocument, TENANT_VERSION, tenantStatus } from './tenant.ts';
+import { guarded } from './unknown-fields.ts';
 
 export const USER_KIND = 'OpenLakeUser';
 export const USER_PLURAL = 'openlakeusers';
@@ -22,7 +23,7 @@ export const UserSpecSchema = Type.Object(
             description: '`ReadOnly`: list and read. `WriteOnly`: upload. `ReadWrite`: both, and delete (not noncurrent versions).',
           }),
         },
-        closed,
+        guarded,
       ),
       {
         maxItems: 32,
@@ -59,7 +60,7 @@ export const UserSpecSchema = Type.Object(
           description: 'How long the previous access key remains valid after a rotation.',
         }),
       },
-      { ...closed, default: {} },
+      { ...guarded, default: {} },
     ),
   },
   closed,

@@ -1,5 +1,6 @@
 /** The metrics of the operator. */
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
+import type { TenantState } from '../tenants/tenants.ts';
 import { type ClusterMetrics, createClusterMetrics } from './cluster-metrics.ts';
 
 export type OperatorMetrics = {
@@ -17,7 +18,7 @@ export function createMetrics(read: {
   readonly queueDepth: () => number;
   readonly isLeader: () => boolean;
   /** Each bucket and user. */
-  readonly tenants: () => readonly { readonly kind: string; readonly reason: string }[];
+  readonly tenants: () => readonly TenantState[];
 }): OperatorMetrics {
   const registers = [new Registry()];
   const [registry] = registers as [Registry];
@@ -38,7 +39,18 @@ export function createMetrics(read: {
     registers,
     collect: (): void => {
       tenants.reset();
-      for (const labels of read.tenants()) tenants.inc(labels);
+      for (const { kind, reason } of read.tenants()) tenants.inc({ kind, reason });
+    },
+  });
+  const stalled: Gauge = new Gauge({
+    name: 'openlake_operator_tenants_stalled',
+    help: 'Number of stalled OpenLakeBuckets and OpenLakeUsers by their namespace and the reason of their Stalled condition.',
+    labelNames: ['namespace', 'kind', 'reason'],
+    registers,
+    collect: (): void => {
+      stalled.reset();
+      for (const { namespace, kind, stalledFor: reason } of read.tenants())
+        if (reason !== undefined) stalled.inc({ namespace, kind, reason });
     },
   });
   return {

@@ -31,6 +31,8 @@ export type StatusInput = ProgressInput & {
   readonly s3Certificate: ClusterStatus['s3Certificate'];
   /** Whether nodes reject S3 clients without TLS. */
   readonly isS3Private: boolean;
+  /** Whether S3 clients are told to use TLS, which may come before it is required. */
+  readonly isS3Https: boolean;
   readonly masterKeys: NonNullable<ClusterStatus['masterKeys']>;
   readonly config: ClusterStatus['config'];
   /** The conditions whose steps have run. Only these can be True without a finding. */
@@ -52,7 +54,6 @@ export function buildStatus(input: StatusInput): ClusterStatus {
   const versions = [...new Set(input.members.flatMap(({ answer }) => (answer?.info === undefined ? [] : [answer.info.version])))];
   const current = versions.length === 1 ? versions[0] : previous.version?.current;
   const healing = summarizeProgress(members);
-  const scheme = input.isS3Private ? 'https' : 'http';
   return {
     observedGeneration: cluster.generation,
     phase: phaseOf(input, conditions, isBlocked),
@@ -78,16 +79,20 @@ export function buildStatus(input: StatusInput): ClusterStatus {
     ...(input.s3Certificate === undefined ? {} : { s3Certificate: input.s3Certificate }),
     ...(input.masterKeys.length === 0 ? {} : { masterKeys: [...input.masterKeys] }),
     ...(input.config === undefined ? {} : { config: input.config }),
-    ...(spec === undefined || members.length === 0
-      ? {}
-      : {
-          endpoints: {
-            s3: `${scheme}://${cluster.name}.${cluster.namespace}.svc:${spec.network.s3Port}`,
-            admin: `${scheme}://${cluster.name}-nodes.${cluster.namespace}.svc:${spec.network.adminPort}`,
-            ...consoleEndpoint(spec, `${scheme}://${consoleName(cluster)}.${cluster.namespace}.svc`),
-          },
-        }),
+    ...endpointsOf(input),
     conditions: writeConditions(conditions, { previous: previous.conditions ?? [], generation: cluster.generation, nowMs: input.nowMs }),
+  };
+}
+
+function endpointsOf({ cluster, spec, members, isS3Private, isS3Https }: StatusInput): Pick<ClusterStatus, 'endpoints'> {
+  if (spec === undefined || members.length === 0) return {};
+  const scheme = isS3Private ? 'https' : 'http';
+  return {
+    endpoints: {
+      s3: `${isS3Https ? 'https' : scheme}://${cluster.name}.${cluster.namespace}.svc:${spec.network.s3Port}`,
+      admin: `${scheme}://${cluster.name}-nodes.${cluster.namespace}.svc:${spec.network.adminPort}`,
+      ...consoleEndpoint(spec, `${scheme}://${consoleName(cluster)}.${cluster.namespace}.svc`),
+    },
   };
 }
 

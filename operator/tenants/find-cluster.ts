@@ -4,7 +4,9 @@
  * Credentials and addresses come from the nodes' applied configuration (the Secret NAME-config), so they match the running nodes.
  */
 import type { V1Secret } from '@kubernetes/client-node';
-import type { OpenLakeCluster } from '../api/cluster.ts';
+import type { Problem } from '../../node/config/check.ts';
+import { type OpenLakeCluster, SpecSchema } from '../api/cluster.ts';
+import { splitUnknown } from '../api/unknown-fields.ts';
 import { hashOf } from '../desired/hash.ts';
 import { configSecretName } from '../desired/names.ts';
 import { decodeData } from '../kube/secret-data.ts';
@@ -65,6 +67,11 @@ export function digestOf({ cluster, connection }: FoundCluster): string {
 
 /** A resource from before some fields has none of them. */
 export const specOf = (cluster: OpenLakeCluster | undefined): Partial<OpenLakeCluster['spec']> => cluster?.spec ?? {};
+
+/** The unknown fields that the API server has preserved in a field of the spec. */
+export function unknownFieldsOf(cluster: OpenLakeCluster | undefined, field: 'allowedNamespaces' | 'rateLimits'): readonly Problem[] {
+  return splitUnknown(SpecSchema.properties[field], specOf(cluster)[field], `spec.${field}`).unknown;
+}
 
 /** Whether its nodes are about to get a newer configuration. */
 export function isApplyingConfig({ metadata, status }: OpenLakeCluster): boolean {

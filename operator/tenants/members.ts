@@ -1,10 +1,11 @@
 /** The buckets and users of a cluster as a pass sees them, and its outcome for each. Pure. */
 import type { KubernetesObject } from '@kubernetes/client-node';
-import { check, describeProblem } from '../../node/config/check.ts';
+import { check, describeProblem, type Problem } from '../../node/config/check.ts';
 import { BucketSchema, type BucketSpec, type BucketStatus } from '../api/bucket.ts';
 import { GROUP } from '../api/cluster.ts';
 import type { ConditionType, Reason } from '../api/reasons.ts';
 import type { Condition } from '../api/status.ts';
+import { splitUnknown } from '../api/unknown-fields.ts';
 import { UserSchema, type UserSpec, type UserStatus } from '../api/user.ts';
 import { type Resource, resources } from '../kube/resources.ts';
 import type { Finding } from '../plan/conditions.ts';
@@ -29,6 +30,8 @@ type Common = {
   readonly isDeleted: boolean;
   /** What is wrong with the spec; empty if nothing is. */
   readonly problems: string;
+  /** The unknown fields that `spec` is without. Each refuses only the part that it was in. */
+  readonly unknown?: readonly Problem[];
 };
 export type Bucket = Common & { readonly kind: 'bucket'; readonly spec: BucketSpec; readonly status: BucketStatus };
 export type User = Common & { readonly kind: 'user'; readonly spec: UserSpec; readonly status: UserStatus };
@@ -57,7 +60,9 @@ export function readMember(kind: Member['kind'], raw: KubernetesObject): Member 
   const { namespace = '', name = '', uid = '', generation = 0, finalizers = [] } = metadata;
   const [resource, finalizer] = [resources[`${kind}s`], `${GROUP}/${kind}`];
   const about = { apiVersion: resource.apiVersion, kind: resource.kind, metadata };
-  const { value, problems } = check(kind === 'bucket' ? BucketSchema : UserSchema, { ...about, metadata: { name }, spec: written });
+  const schema = kind === 'bucket' ? BucketSchema : UserSchema;
+  const split = splitUnknown(schema.properties.spec, written, 'spec');
+  const { value, problems } = check(schema, { ...about, metadata: { name }, spec: split.known });
   const { spec } = value as Bucket;
   const member = {
     kind,
@@ -76,6 +81,7 @@ export function readMember(kind: Member['kind'], raw: KubernetesObject): Member 
     hasFinalizer: finalizers.includes(finalizer),
     isDeleted: metadata.deletionTimestamp !== undefined,
     problems: problems.map(describeProblem).join('; '),
+    unknown: split.unknown,
   } as Member;
   known.set(raw, member);
   return member;

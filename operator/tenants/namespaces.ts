@@ -7,7 +7,7 @@ import { getObject } from '../kube/patch.ts';
 import { resources } from '../kube/resources.ts';
 import { type Finding, no } from '../plan/conditions.ts';
 import { describeMismatch } from '../plan/match-labels.ts';
-import { specOf } from './find-cluster.ts';
+import { specOf, unknownFieldsOf } from './find-cluster.ts';
 import type { Member } from './members.ts';
 import type { PassContext } from './pass.ts';
 import { recordedBindings } from './recorded-bindings.ts';
@@ -119,6 +119,13 @@ function explainOutdated({ name }: KnownBinding, { newAccount, command }: Readon
   return no('RoleBindingOutdated', `${cause}. Keys stay valid and access can be revoked, but other changes wait until ${remedy}`);
 }
 
+function explainUndecided({ cluster, namespace }: Check): Finding {
+  const { name, namespace: home } = cluster.metadata;
+  const refused = `spec.allowedNamespaces of OpenLakeCluster ${home}/${name} has an unknown field, which an administrator must correct`;
+  const unanswered = `the API server has yet to tell whether the namespace ${namespace} is enabled`;
+  return no('NamespaceNotEnabled', unknownFieldsOf(cluster, 'allowedNamespaces').length > 0 ? refused : unanswered);
+}
+
 /** After a restart, the statuses tell since when a label is missing, so that it neither skips the grace period nor extends it. */
 function recallLapse({ cluster, members }: Check, nowMs: number): Pick<NamespaceState, 'rule' | 'lackingSinceMs'> | undefined {
   const conditions = members.flatMap(({ status }) => status.conditions ?? []);
@@ -128,11 +135,13 @@ function recallLapse({ cluster, members }: Check, nowMs: number): Pick<Namespace
   return { rule: ruleOf(cluster), lackingSinceMs: Math.min(nowMs, ...refusals.map((one) => Date.parse(one.lastTransitionTime))) };
 }
 
-async function allows({ cluster, namespace }: Check, client: KubeClient): Promise<boolean> {
+/** Undefined if it is selected, but an unknown field may be meant to exclude it. */
+async function allows({ cluster, namespace }: Check, client: KubeClient): Promise<boolean | undefined> {
   const { from = 'Same', selector } = specOf(cluster).allowedNamespaces ?? {};
   if (from === 'All') return true;
   // Without a selector nothing is selected, or a forgotten line would open the cluster to all.
   if (from === 'Same' || selector === undefined) return false;
   const found = await unless([isNotFound], getObject(client, resources.namespaces, { namespace: undefined, name: namespace }));
-  return found !== undefined && describeMismatch(found.metadata?.labels ?? {}, selector) === undefined;
+  if (found === undefined || describeMismatch(found.metadata?.labels ?? {}, selector) !== undefined) return false;
+  return unknownFieldsOf(cluster, 'allowedNamespaces').length === 0 ? true : undefined;
 }

@@ -19,14 +19,16 @@ import { runPass } from './run-pass.ts';
 import { type SecretPlace, secretOf } from './user/keys-secret.ts';
 import { pollSecrets } from './user/poll-secrets.ts';
 
+/** Of a bucket or user. `reason` is that of its condition Ready, and `stalledFor` that of Stalled, while it is true. */
+export type TenantState = Readonly<Record<'kind' | 'namespace' | 'reason', string>> & { readonly stalledFor: string | undefined };
+
 export type Tenants = {
   /** Starts the workers. */
   readonly start: () => void;
   /** A cluster may have changed, as `namespace/name`. */
   readonly noteCluster: (key: string) => void;
   readonly noteSecret: (secret: SecretPlace) => void;
-  /** Each resource, with the reason of its condition Ready. */
-  readonly states: () => readonly { readonly kind: string; readonly reason: string }[];
+  readonly states: () => readonly TenantState[];
   readonly stop: () => Promise<void>;
 };
 
@@ -119,7 +121,7 @@ export function startTenants(options: TenantOptions): Tenants {
     states: () =>
       all()
         .filter(({ namespace, clusterKey }) => listed.includes(namespace) || memories.has(clusterKey) || caches.keys().includes(clusterKey))
-        .map(({ resource, status }) => ({ kind: resource.kind, reason: conditionOf(status, 'Ready')?.reason ?? 'Unknown' })),
+        .map(stateOf),
     stop: async () => {
       isWorking = false;
       stopped.abort();
@@ -148,4 +150,9 @@ function retain(bucket: Bucket, options: TenantOptions): void {
   const { cluster, connection } = findCluster(bucket.clusterKey, options);
   if (connection !== undefined) releaseManaged(connection.storage, bucket).catch((error: unknown) => options.onError(bucket.key, error));
   if (cluster !== undefined) for (const event of retentionWarnings(bucket)) options.record(bucket.about, event);
+}
+
+function stateOf({ resource: { kind }, namespace, status }: Member): TenantState {
+  const [ready, stalled] = [conditionOf(status, 'Ready'), conditionOf(status, 'Stalled')];
+  return { kind, namespace, reason: ready?.reason ?? 'Unknown', stalledFor: stalled?.status === 'True' ? stalled.reason : undefined };
 }

@@ -171,6 +171,7 @@ export const REMEDIES: Readonly<Record<string, Readonly<Record<string, readonly 
   },
   'Reconciliation is stalled': {
     '`Invalid`': [plan('Invalid and PoolNotDrained end')],
+    '`UnknownField`': [['test/kube/team-changes.test.ts', 'a misspelled selector admits no further namespace']],
     '`LayoutNotRecovered`': [
       ['test/operator/plan/members/recover-members.test.ts', 'the layout is recovered once the pools are corrected'],
       writtenOff,
@@ -188,6 +189,7 @@ export const REMEDIES: Readonly<Record<string, Readonly<Record<string, readonly 
     '`ChildRefused`': [operator('what the API server refuses is Stalled')],
     '`ChildNotOurs`': [operator('an object in the place of a child')],
   },
+  'A bucket or user is stalled': { text: [['test/kube/team-changes.test.ts', 'a lifecycle rule with a misplaced prefix stops deleting']] },
   'Drains are not guarded': { text: [protection('guards that admission refuses')] },
   'The platform can remove nodes': {
     '`BudgetNotEnforced`': [['test/kube/membership/marked-nodes.test.ts', 'reported until it is acknowledged']],

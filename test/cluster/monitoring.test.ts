@@ -77,12 +77,16 @@ function findMissing(expr: string, exported: Exported): string[] {
 async function operatorMetrics(): Promise<string> {
   await using kube = await startFakeKube();
   createResource(kube);
+  const bucket = { collection: '/apis/openlake.dev/v1alpha2/namespaces/ns/openlakebuckets', name: 'invalid' };
+  kube.store.put(bucket, { metadata: { namespace: 'ns', name: bucket.name }, spec: { clusterRef: { name: 'sample' }, etag: 'sha1' } });
   kube.fail('services/sample', { status: 500, reason: 'InternalError', times: 1 });
   await using operator = startOperator(kube);
   await eventually(() => isDone(kube));
   const { address } = JSON.parse(operator.lines.find((line) => line.includes('"listening"')) ?? '{}') as { readonly address: string };
   const scrape = async (): Promise<string> => (await fetch(`http://${address}/metrics`)).text();
   await eventually(async () => (await scrape()).includes('openlake_operator_sets{'));
+  const stalled = 'openlake_operator_tenants_stalled{namespace="ns",kind="OpenLakeBucket",reason="ResourceInvalid"} 1';
+  await eventually(async () => (await scrape()).includes(stalled));
   return await scrape();
 }
 

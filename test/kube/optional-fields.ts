@@ -123,7 +123,10 @@ export const CLUSTER_SAMPLES: readonly object[] = [
   },
   // The rest ends a pass early.
   { tls: { peer: { mode: 'Require', secretRef: { name: 'absent' }, caSecretRef: { name: 'absent', key: 'a' }, name: 'a' } } },
-  { tls: { s3: { mode: 'Accept', secretRef: { name: 'absent' } } }, writeOff: { sets: [0], confirmation: '0'.repeat(16) } },
+  {
+    tls: { s3: { mode: 'Accept', endpointScheme: 'HTTPS', secretRef: { name: 'absent' } } },
+    writeOff: { sets: [0], confirmation: '0'.repeat(16) },
+  },
   { tls: { s3: { issuerRef: { name: 'a', kind: 'ClusterIssuer', group: 'cert-manager.io' } } } },
   {
     encryption: {

@@ -358,6 +358,15 @@ groups:
         annotations:
           summary: "No operator holds the Lease in OPERATOR_NAMESPACE: clusters keep serving, but are not reconciled"
           runbook_url: RUNBOOK_URL#the-operator-does-not-work
+      - alert: OpenLakeTenantStalled
+        # A link that fails has alerts of its own. A suspended namespace counts, because a lost RoleBinding looks the same.
+        expr: max by (exported_namespace, kind, reason) (openlake_operator_tenants_stalled{reason!~"LinkDiverged|RemoteFailing"}) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Namespace {{ $labels.exported_namespace }}: {{ $value }} {{ $labels.kind }} resources are stalled and require intervention: {{ $labels.reason }}"
+          runbook_url: RUNBOOK_URL#a-bucket-or-user-is-stalled
       - alert: OpenLakeReconcileFails
         expr: |
           sum by (namespace) (rate(openlake_operator_reconciles_total{result="failed"}[10m]))

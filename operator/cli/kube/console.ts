@@ -38,7 +38,8 @@ const TIMEOUT_MS = 30_000;
 /** Runs until SIGINT or SIGTERM, and returns the exit code. Throws LocalError if the console cannot be reached. */
 export async function forwardConsole(access: Access, { name, opensBrowser, print }: ConsoleOptions): Promise<number> {
   const { cluster, status } = await findCluster(access, name);
-  const requiresTls = status?.endpoints?.s3?.startsWith('https:') === true;
+  // The S3 endpoint can use TLS before it is required.
+  const requiresTls = (status?.endpoints?.admin ?? status?.endpoints?.s3)?.startsWith('https:') === true;
   const title = `cluster ${access.namespace}/${cluster.metadata.name}`;
   const port = consolePortOf(cluster.spec);
   if (port === undefined) {

@@ -6,9 +6,10 @@
 import type { KubernetesObject, V1Node } from '@kubernetes/client-node';
 import { messageOf } from '../../../node/text/message-of.ts';
 import { RESTART_FIELDS } from '../../api/annotations.ts';
-import { GROUP, KIND, type OpenLakeCluster, VERSION } from '../../api/cluster.ts';
+import { GROUP, KIND, type OpenLakeCluster, SpecSchema, VERSION } from '../../api/cluster.ts';
 import type { PoolSpec } from '../../api/pool.ts';
 import type { ClusterStatus } from '../../api/status.ts';
+import { splitUnknown } from '../../api/unknown-fields.ts';
 import { keepOf } from '../../api/update.ts';
 import { validateCluster } from '../../api/validate.ts';
 import { cannotSpareNode, withPlacedPools } from '../../desired/layout.ts';
@@ -110,7 +111,7 @@ async function readLive({ client }: Access, place: { readonly namespace: string;
 }
 
 export function asResource({ spec }: RawCluster, metadata: { readonly namespace: string; readonly name: string }): object {
-  return { apiVersion: `${GROUP}/${VERSION}`, kind: KIND, metadata, spec };
+  return { apiVersion: `${GROUP}/${VERSION}`, kind: KIND, metadata, spec: splitUnknown(SpecSchema, spec, 'spec').known };
 }
 
 /** Why the API server rejects the resource; undefined if it accepts it. `final`: the cause is the resource, not permissions. */

@@ -3,8 +3,9 @@
  *
  * The API server validated it on admission, but with the rules of the release that was installed then.
  */
-import { describeProblem } from '../../../node/config/check.ts';
-import { GROUP, KIND, type OpenLakeCluster, VERSION } from '../../api/cluster.ts';
+import { describeProblem, type Problem } from '../../../node/config/check.ts';
+import { GROUP, KIND, type OpenLakeCluster, SpecSchema, VERSION } from '../../api/cluster.ts';
+import { describeUnknown, splitUnknown, within } from '../../api/unknown-fields.ts';
 import { validateCluster } from '../../api/validate.ts';
 import { identitySecretName } from '../../desired/names.ts';
 import { no, yes } from '../conditions.ts';
@@ -14,31 +15,46 @@ import { isUsable } from '../health/sets.ts';
 import { checkPools } from '../members/check-members.ts';
 import { hasRecordedMembers } from '../secrets/identity.ts';
 import type { Snapshot } from '../snapshot.ts';
+import { checkQuantities } from './check-quantities.ts';
 
 /** The resource with defaults; undefined if it must wait or be corrected. */
 export function checkResource(draft: Draft): OpenLakeCluster | undefined {
   const { cluster } = draft.snapshot;
+  const { known, unknown } = splitUnknown(SpecSchema, cluster.spec, 'spec');
   const validation = validateCluster({
     apiVersion: `${GROUP}/${VERSION}`,
     kind: KIND,
     metadata: { name: cluster.name, namespace: cluster.namespace, uid: cluster.uid },
-    spec: cluster.spec,
+    spec: known,
   });
-  if (validation.kind === 'invalid') {
-    draft.findings.SpecValid = no('Invalid', validation.problems.map(describeProblem).join('; '));
+  const problems = validation.kind === 'invalid' ? validation.problems : checkQuantities(validation.cluster.spec);
+  if (validation.kind === 'invalid' || problems.length > 0) {
+    draft.findings.SpecValid = no('Invalid', problems.map(describeProblem).join('; '));
     return undefined;
   }
-  draft.status.spec = validation.cluster.spec;
-  const earlier = cluster.status.members === undefined ? whyEarlierPodsMustEnd(draft.snapshot, validation.cluster) : undefined;
+  const resource = withoutRefusedRules(validation.cluster, unknown);
+  const refusal = describeUnknown(unknown);
+  if (refusal !== undefined) draft.findings.SpecValid = no('UnknownField', refusal);
+  draft.status.spec = resource.spec;
+  const earlier = cluster.status.members === undefined ? whyEarlierPodsMustEnd(draft.snapshot, resource) : undefined;
   if (earlier !== undefined) {
     draft.findings.Reconciling = yes('Progressing', earlier);
     draft.requeueAfterMs = BUSY_MS;
     return undefined;
   }
-  const missing = checkPools(validation.cluster, cluster.status.layout);
-  if (missing === undefined) return validation.cluster;
+  const missing = checkPools(resource, cluster.status.layout);
+  if (missing === undefined) return resource;
   draft.findings.SpecValid = missing;
   return undefined;
+}
+
+/** An `allow` rule with an unknown field allows nothing, because that field may be meant to narrow it. */
+function withoutRefusedRules(cluster: OpenLakeCluster, unknown: readonly Problem[]): OpenLakeCluster {
+  const remotes = cluster.spec.remotes?.map((remote, index) => {
+    const allow = remote.allow?.filter((_rule, at) => within(unknown, `spec.remotes[${index}].allow[${at}]`).length === 0);
+    return allow === undefined ? remote : { ...remote, allow };
+  });
+  return remotes === undefined ? cluster : { ...cluster, spec: { ...cluster.spec, remotes } };
 }
 
 /**

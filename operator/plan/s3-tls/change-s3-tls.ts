@@ -43,6 +43,10 @@ export function changeS3Tls(draft: Draft, resource: OpenLakeCluster): S3TlsPlan 
   reportProgress(draft, { settings, isGoal, waiting });
   const shown = resource.spec.paused ? before : settings;
   status.isS3Private = shown?.mode === 'require';
+  const isAsked = desired.kind === 'on' && (resource.spec.tls.s3.endpointScheme === 'HTTPS' || (desired.isRequired && status.isS3Https));
+  // Once all nodes have accepted TLS, a later change of their configuration must not take the endpoint back. New nodes start with TLS.
+  const isAccepted = status.isS3Https || snapshot.applied === undefined || (before !== undefined && waiting === undefined);
+  if (!resource.spec.paused) status.isS3Https = status.isS3Private || (shown !== undefined && isAsked && isAccepted);
   if (shown !== undefined && desired.kind === 'on')
     status.certificates = [...status.certificates, { name: desired.secretName, notAfter: certificateEnd(shown.certificate) }];
   return { settings };

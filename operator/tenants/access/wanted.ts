@@ -1,6 +1,7 @@
 /** The access that the resources of a cluster ask for, and the users who have no resource. */
 import { LOCKOUT_POLICY } from '../../../node/names/namespace-protocol.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
+import { within } from '../../api/unknown-fields.ts';
 import { listObjects } from '../../kube/patch.ts';
 import { resources } from '../../kube/resources.ts';
 import { deniesComplianceLock } from '../bucket/compliance-lock.ts';
@@ -41,14 +42,16 @@ export function wantedAccess({ members, cluster, namespaces, managers, isClaimed
     return lacks(user) || !isClaimed(user) ? 'paused' : 'active';
   };
   const wantedUser = (user: User): WantedUser => {
-    const { storedName, namespace, spec, status, problems } = user;
+    const { storedName, namespace, spec, status, problems, unknown = [] } = user;
     const { buckets = [], policies = [] } = problems === '' ? spec : {};
     return {
       name: storedName,
       namespace,
       standing: standingOf(user),
       // A bucket that is being deleted counts, as it may wait for users to empty it.
-      buckets: buckets.flatMap(({ name, access }) => {
+      buckets: buckets.flatMap(({ name, access }, index) => {
+        // Its unknown field may be meant to narrow the grant.
+        if (within(unknown, `spec.buckets[${index}]`).length > 0) return [];
         const bucket = managers.get(keyOf('bucket', { namespace, name }));
         return bucket === undefined ? [] : [{ name: bucket.storedName, access }];
       }),

@@ -9,6 +9,7 @@ import { AwsError } from '../../../node/client/aws-client.ts';
 import { hasReason } from '../../../node/client/error-reasons.ts';
 import { lacksRateLimits, RATE_LIMIT_SETTING, readBucketLimitRequest, withoutListing } from '../../../node/client/rate-limits.ts';
 import { NO_RATE_LIMIT_SUPPORT } from '../../../node/text/rate-limit.ts';
+import { describeUnknown, within } from '../../api/unknown-fields.ts';
 import { hashOf } from '../../desired/hash.ts';
 import { unless } from '../../kube/errors.ts';
 import { whyListed } from '../limits/listed.ts';
@@ -28,7 +29,18 @@ export type SettingResult = {
   readonly message?: string;
 };
 
+/** A setting with an unknown field stays as it is, except that lifecycle rules are written without those that have one. */
 export async function applySetting(pass: BucketPass, setting: WantedSetting): Promise<SettingResult> {
+  const [{ field }, { unknown = [], status }] = [setting, pass.bucket];
+  const problem = describeUnknown(within(unknown, `spec.${field}`));
+  if (problem === undefined) return await writeSetting(pass, setting);
+  if (field !== 'lifecycle') return { field, state: 'refused', mark: status.settings?.[field], message: problem };
+  const { mark, message } = await writeSetting(pass, setting);
+  const effect = message === undefined ? 'only the other rules are in effect' : `the previous rules are still in effect: ${message}`;
+  return { field, state: 'refused', mark, message: `${problem}; ${effect}` };
+}
+
+async function writeSetting(pass: BucketPass, setting: WantedSetting): Promise<SettingResult> {
   const { field, parameter, document } = setting;
   const [storage, mark] = [clientOf(pass), pass.bucket.status.settings?.[field]];
   const listed = field === 'rateLimit' ? whyListed(pass.cluster, pass.name) : undefined;

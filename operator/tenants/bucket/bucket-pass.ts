@@ -7,7 +7,7 @@ import type { Bucket } from '../members.ts';
 import type { StorageClient } from '../storage-client.ts';
 
 export type BucketPass = {
-  readonly bucket: Pick<Bucket, 'namespace' | 'name' | 'uid' | 'spec' | 'status'>;
+  readonly bucket: Pick<Bucket, 'namespace' | 'name' | 'uid' | 'spec' | 'unknown' | 'status'>;
   readonly name: string;
   readonly storage: StorageClient;
   /** `openlake up` has none, and applies a resource only once. */

@@ -5,13 +5,14 @@ import { type Finding, no, yes } from '../../plan/conditions.ts';
 import type { Converged } from '../access/converge.ts';
 import { isApplyingConfig } from '../find-cluster.ts';
 import type { Outcome } from '../members.ts';
+import { acceptedSettings } from './accepted-rules.ts';
 import { applySetting, markOf, noteWritten, type SettingResult } from './apply-settings.ts';
 import type { BucketPass } from './bucket-pass.ts';
 import { claimBucket } from './claim-bucket.ts';
 import { applyLink, type LinkOutcome } from './link.ts';
 import { recordManaged } from './managed-settings.ts';
 import { completeSpec, describeRetained, findRetained } from './omitted-settings.ts';
-import { type WantedSetting, wantedSettings } from './wanted-settings.ts';
+import type { WantedSetting } from './wanted-settings.ts';
 
 /** The pass that holds a setting back may also have changed the link that was in its way. */
 const HELD_MS = 5_000;
@@ -31,7 +32,7 @@ export async function beginBucket(pass: BucketPass): Promise<BegunBucket> {
     const status = { endpoint: pass.cluster?.status?.endpoints?.s3, settings: bucket.status.settings, remote: bucket.status.remote };
     return { isClaimed: false, finish: async () => ({ ready: conflict, isStalled: true, status }) };
   }
-  const wanted = wantedSettings(await completeSpec(pass));
+  const wanted = acceptedSettings(await completeSpec(pass), bucket);
   const results = new Map<string, SettingResult>();
   // A rejected setting does not prevent the others from being written.
   const write = async (isMeant: (field: string) => boolean): Promise<void> => {

@@ -9,13 +9,15 @@ import { bucketArns } from '../../../node/names/namespace-protocol.ts';
 import { isObject, parseJson } from '../../../node/text/json.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { WantedBucket } from '../access/state.ts';
-import { specOf } from '../find-cluster.ts';
+import { specOf, unknownFieldsOf } from '../find-cluster.ts';
 import type { BucketPass } from './bucket-pass.ts';
 
 const SID = 'OpenLakeComplianceLockDenied';
 
 export function deniesComplianceLock(cluster: OpenLakeCluster | undefined, namespace: string): boolean {
-  return namespace !== cluster?.metadata.namespace && specOf(cluster).allowedNamespaces?.complianceLock === 'Deny';
+  // An unknown field may be a misspelled `complianceLock`, and a lock cannot be undone.
+  const fallback = unknownFieldsOf(cluster, 'allowedNamespaces').length > 0 ? 'Deny' : 'Allow';
+  return namespace !== cluster?.metadata.namespace && (specOf(cluster).allowedNamespaces?.complianceLock ?? fallback) === 'Deny';
 }
 
 /** Refuses a COMPLIANCE retention other than the one in `found`, the bucket's Object Lock configuration. */

@@ -15,6 +15,7 @@ import { FORMER_UPLOAD_LAST, imports, type Link, optionsOf, targetOf, uploads, w
 import { formatTimestamp } from '../../../node/text/time.ts';
 import type { LinkSpec, LinkStatus } from '../../api/bucket.ts';
 import { checkLinkSpec, linkOf } from '../../api/bucket-rules.ts';
+import { describeUnknown, within } from '../../api/unknown-fields.ts';
 import type { PlannedEvent } from '../../plan/actions.ts';
 import { type Finding, no } from '../../plan/conditions.ts';
 import { explainLateRemote } from '../find-cluster.ts';
@@ -61,7 +62,7 @@ const UNKNOWN_OPTION = /RemoteConfiguration has an element/;
 export async function applyLink(pass: BucketPass, hasUnwantedRules: boolean): Promise<LinkOutcome> {
   const { bucket, name } = pass;
   const { spec, status } = bucket;
-  const problems = checkLinkSpec(spec).map(describeProblem).join('; ');
+  const problems = linkProblems(bucket);
   const removesAny = spec.remote === undefined && spec.omittedSettings === 'Remove' && spec.cache === undefined;
   if (spec.remote === undefined && status.remote === undefined && !removesAny) return {};
   let known = status.remote;
@@ -85,6 +86,11 @@ export async function applyLink(pass: BucketPass, hasUnwantedRules: boolean): Pr
   } catch (error) {
     return explainFailure(error, known, pass);
   }
+}
+
+/** What is wrong with `spec.remote`; empty if nothing is. */
+export function linkProblems({ spec, unknown = [] }: BucketPass['bucket']): string {
+  return describeUnknown(within(unknown, 'spec.remote')) ?? checkLinkSpec(spec).map(describeProblem).join('; ');
 }
 
 type LinkChange = { readonly wanted: Link; readonly stored: Link | undefined; readonly hasUnwantedRules: boolean };

@@ -90,10 +90,12 @@ function rulesDocument(root: string, element: string, rules: readonly XmlContent
 
 type LifecycleRule = NonNullable<BucketSpec['lifecycle']>[number];
 
+export const defaultRuleId = (index: number): string => `rule-${index + 1}`;
+
 function lifecycleRule(rule: LifecycleRule, index: number): XmlContent {
   const { id, status, expiration, noncurrentVersionExpiration: noncurrent, abortIncompleteMultipartUpload: uploads } = rule;
   return {
-    ID: id ?? `rule-${index + 1}`,
+    ID: id ?? defaultRuleId(index),
     Filter: lifecycleFilter(rule.filter),
     Status: status,
     Expiration: expiration && {

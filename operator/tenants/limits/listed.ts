@@ -6,8 +6,9 @@ import { bucketNameProblem } from '../../../node/names/bucket-name.ts';
 import { describeLimit, isLimited, NO_RATE_LIMIT_SUPPORT, type RateLimit } from '../../../node/text/rate-limit.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import { type ClusterRateLimit, checkRateLimit, rateLimitOf } from '../../api/rate-limit.ts';
+import { within } from '../../api/unknown-fields.ts';
 import type { PlannedEvent } from '../../plan/actions.ts';
-import { specOf } from '../find-cluster.ts';
+import { specOf, unknownFieldsOf } from '../find-cluster.ts';
 import type { StorageClient } from '../storage-client.ts';
 
 type Target = Pick<ClusterRateLimit, 'kind' | 'name'>;
@@ -23,9 +24,10 @@ export type ListedPass = {
 };
 
 export function listedLimits(cluster: OpenLakeCluster | undefined): readonly ListedLimit[] {
+  const unknown = unknownFieldsOf(cluster, 'rateLimits');
   return (specOf(cluster).rateLimits ?? []).map(({ kind, name, ...rates }, index) => {
     const [path, limit] = [`spec.rateLimits[${index}]`, rateLimitOf(rates)];
-    const [invalid] = checkRateLimit(path, rates).map(describeProblem);
+    const [invalid] = [...within(unknown, path), ...checkRateLimit(path, rates)].map(describeProblem);
     const empty = isLimited(limit) ? undefined : `${path} has no rate, expected requestsPerSecond, bytesPerSecond or both`;
     const misnamed = kind === 'Bucket' ? bucketNameProblem(name) : undefined;
     return { kind, name, limit, problem: misnamed ?? invalid ?? empty };

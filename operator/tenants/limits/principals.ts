@@ -9,6 +9,7 @@ import { lacksRateLimits, writePrincipalLimitCall } from '../../../node/client/r
 import { describeProblem } from '../../../node/config/check.ts';
 import { isSameLimit } from '../../../node/text/rate-limit.ts';
 import { checkRateLimit, rateLimitOf } from '../../api/rate-limit.ts';
+import { within } from '../../api/unknown-fields.ts';
 import { type Finding, no } from '../../plan/conditions.ts';
 import type { Identities } from '../access/state.ts';
 import type { User } from '../members.ts';
@@ -21,14 +22,14 @@ type Stored = Pick<Identities, 'users' | 'roles'>;
 export type OwnLimit = { readonly changed: boolean; readonly finding?: Finding };
 
 export async function applyOwnLimit(
-  { spec, storedName: name, namespace }: User,
+  { spec, storedName: name, namespace, unknown = [] }: User,
   { users }: Stored,
   { iam }: StorageClient,
 ): Promise<OwnLimit> {
   const own = users.get(name);
   // The name may be that of a user whom no resource of this namespace has created.
   if (own?.namespace !== namespace) return { changed: false };
-  const [problem] = checkRateLimit('spec.rateLimit', spec.rateLimit);
+  const [problem] = [...within(unknown, 'spec.rateLimit'), ...checkRateLimit('spec.rateLimit', spec.rateLimit)];
   if (problem !== undefined) return { changed: false, finding: no('RateLimitRefused', describeProblem(problem)) };
   const limit = rateLimitOf(spec.rateLimit);
   if (isSameLimit(own.rateLimits?.OpenLakeUser, limit)) return { changed: false };

@@ -3,6 +3,7 @@ import { AwsError, parseResponse } from '../../../node/client/aws-client.ts';
 import { LOCKOUT_POLICY } from '../../../node/names/namespace-protocol.ts';
 import { describeLimits } from '../../../node/text/rate-limit.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
+import { describeUnknown } from '../../api/unknown-fields.ts';
 import type { UserStatus } from '../../api/user.ts';
 import { type Finding, no, yes } from '../../plan/conditions.ts';
 import type { Converged } from '../access/converge.ts';
@@ -64,14 +65,13 @@ function withLimits(ready: Finding, { rateLimits = {} }: StoredUser): Finding {
 }
 
 /** What could not be granted. */
-function findShortfall(
-  { namespace, spec }: User,
-  { problems, kept = [], held, isWaiting }: UserVerdict,
-  pass: UserPass,
-): Finding | undefined {
+function findShortfall(user: User, { problems, kept = [], held, isWaiting }: UserVerdict, pass: UserPass): Finding | undefined {
+  const { namespace, spec, unknown = [] } = user;
   const stillAllowed = kept.map(({ policy, statement }) => `${policy} keeps ${statement}`).join(', ');
   const note = kept.length === 0 ? [] : [`until that is corrected, status.keptAllows stay in effect: ${stillAllowed}`];
   if (problems.length > 0) return no('PolicyRefused', [...problems, ...note].join('; '));
+  const unknownFields = describeUnknown(unknown);
+  if (unknownFields !== undefined) return no('FieldRefused', unknownFields);
   const ownerOf = (name: string) => pass.stored.buckets.get(pass.managers.get(keyOf('bucket', { namespace, name }))?.storedName ?? '');
   const missing = spec.buckets.map(({ name }) => name).filter((name) => ownerOf(name)?.namespace !== namespace);
   const causes = [

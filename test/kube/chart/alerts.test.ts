@@ -63,6 +63,8 @@ function slowMember(reporters: readonly number[], labels: string, minutes = 14):
 
 const setsIn = (state: string): string => `openlake_operator_sets{${cluster},state="${state}"}`;
 const leader = 'openlake_operator_leader{namespace="openlake",instance="10.1.0.1:8081"}';
+const stalledBuckets = (reason: string): string =>
+  `openlake_operator_tenants_stalled{namespace="openlake",exported_namespace="vision",kind="OpenLakeBucket",reason="${reason}"}`;
 const passes = (result: string): string => `openlake_operator_reconciles_total{namespace="openlake",result="${result}"}`;
 
 const healthy: Samples = {
@@ -355,6 +357,8 @@ const cases: readonly { readonly name: string; readonly samples: Samples; readon
   },
   { name: 'operators of which none leads', samples: { [leader]: steady(0) }, fires: ['OpenLakeOperatorAbsent'] },
   { name: 'no operator', samples: { [leader]: 'stale' }, fires: ['OpenLakeOperatorAbsent'] },
+  { name: 'a stalled bucket', samples: { [stalledBuckets('SettingRefused')]: steady(1) }, fires: ['OpenLakeTenantStalled'] },
+  { name: 'a bucket whose link has alerts of its own', samples: { [stalledBuckets('LinkDiverged')]: steady(1) }, fires: [] },
   { name: 'passes that fail', samples: { [passes('failed')]: growing(30) }, fires: ['OpenLakeReconcileFails'] },
 ];
 

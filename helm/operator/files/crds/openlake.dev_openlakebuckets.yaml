@@ -130,6 +130,7 @@ spec:
                       minimum: 1
                       maximum: 100
                       description: Default retention period in years.
+                  x-kubernetes-preserve-unknown-fields: true
                   description: "Enables Object Lock and versioning. Cannot be disabled again. `{}`: no default retention."
                 encryption:
                   type: object
@@ -154,6 +155,7 @@ spec:
                       type: integer
                       minimum: 0
                       description: Maximum number of objects.
+                  x-kubernetes-preserve-unknown-fields: true
                   description: "Quota of the bucket. `{}`: no limits."
                 rateLimit:
                   type: object
@@ -169,6 +171,7 @@ spec:
                         - type: string
                       x-kubernetes-int-or-string: true
                       maxLength: 32
+                  x-kubernetes-preserve-unknown-fields: true
                   description: "Rate limit of the bucket, for all users but the root user together. `{}`: no limit."
                 etag:
                   type: string
@@ -215,6 +218,7 @@ spec:
                             type: integer
                             minimum: 1
                             description: Matches objects smaller than this, in bytes.
+                        x-kubernetes-preserve-unknown-fields: true
                         default: {}
                       expiration:
                         type: object
@@ -231,6 +235,7 @@ spec:
                           expiredObjectDeleteMarker:
                             type: boolean
                             description: Removes delete markers with no noncurrent versions.
+                        x-kubernetes-preserve-unknown-fields: true
                       noncurrentVersionExpiration:
                         type: object
                         properties:
@@ -244,6 +249,7 @@ spec:
                             minimum: 1
                             maximum: 100
                             description: Number of noncurrent versions of each object to retain.
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - noncurrentDays
                       abortIncompleteMultipartUpload:
@@ -254,8 +260,10 @@ spec:
                             minimum: 1
                             maximum: 36500
                             description: Number of days after which an incomplete multipart upload is aborted.
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - daysAfterInitiation
+                    x-kubernetes-preserve-unknown-fields: true
                   maxItems: 100
                   description: "Lifecycle rules. `[]`: none."
                 policy:
@@ -423,10 +431,12 @@ spec:
                             minimum: 1
                             maximum: 36500
                             description: Age in days at which the remote deletes an object.
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - days
                       maxItems: 32
                       description: The remote's own expiration rules. An object that they have removed is neither reported nor repaired, and `ReadOnly` and `WriteBack` delete it here too. After a change of the mode, a rule holds such deletions until it is confirmed.
+                  x-kubernetes-preserve-unknown-fields: true
                   description: Links the bucket to a remote bucket. Removing it unlinks the bucket, unless that would leave data behind.
                   required:
                     - name

@@ -662,6 +662,12 @@ spec:
                             - Require
                           default: Auto
                           description: "TLS for S3 clients. `Accept`: HTTPS and HTTP on the same port. `Require`: HTTP is rejected, except for probes. `Auto`: `Accept` if `secretRef` or `issuerRef` is set, or if cert-manager was installed when the cluster was created; otherwise `Disabled`. Changes are applied without restarts."
+                        endpointScheme:
+                          type: string
+                          enum:
+                            - Auto
+                            - HTTPS
+                          description: "Scheme of the endpoint in the status and in users' Secrets. `Auto`, the default: `https://` only if TLS is required. `HTTPS`: as soon as all nodes accept TLS. No effect while TLS is disabled."
                         secretRef:
                           type: object
                           properties:
@@ -777,10 +783,12 @@ spec:
                                   type: string
                                   maxLength: 63
                                 maxItems: 64
+                            x-kubernetes-preserve-unknown-fields: true
                             required:
                               - key
                               - operator
                           maxItems: 16
+                      x-kubernetes-preserve-unknown-fields: true
                       description: "Label selector for namespaces. Used with `from: Selector`."
                     complianceLock:
                       type: string
@@ -788,6 +796,7 @@ spec:
                         - Allow
                         - Deny
                       description: Whether other namespaces may use Object Lock in COMPLIANCE mode, which no administrator can override. Defaults to `Allow`. `Deny` does not remove a default retention that a bucket already has.
+                  x-kubernetes-preserve-unknown-fields: true
                   default:
                     from: Same
                 rateLimits:
@@ -818,6 +827,7 @@ spec:
                           - type: string
                         x-kubernetes-int-or-string: true
                         maxLength: 32
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - kind
                       - name
@@ -1091,6 +1101,7 @@ spec:
                               minItems: 1
                               maxItems: 3
                               description: Allowed modes of a link. Defaults to all three. Without `WriteBack`, a link deletes only the remote objects that it uploaded.
+                          x-kubernetes-preserve-unknown-fields: true
                           required:
                             - namespace
                             - bucket

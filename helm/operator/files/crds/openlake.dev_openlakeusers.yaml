@@ -92,6 +92,7 @@ spec:
                           - WriteOnly
                           - ReadWrite
                         description: "`ReadOnly`: list and read. `WriteOnly`: upload. `ReadWrite`: both, and delete (not noncurrent versions)."
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - name
                       - access
@@ -122,6 +123,7 @@ spec:
                         - type: string
                       x-kubernetes-int-or-string: true
                       maxLength: 32
+                  x-kubernetes-preserve-unknown-fields: true
                   description: Rate limit of the user, for all their keys together. An administrator's lower rate takes precedence.
                 secretName:
                   type: string
@@ -141,6 +143,7 @@ spec:
                       maximum: 31536000
                       default: 86400
                       description: How long the previous access key remains valid after a rotation.
+                  x-kubernetes-preserve-unknown-fields: true
                   default:
                     gracePeriodSeconds: 86400
               required:

@@ -164,3 +164,24 @@ test('a new cluster that asks for TLS waits for its Secret', () => {
   for (let turn = 0; turn < 3; turn += 1) snapshot = carryOut(snapshot, planPass(snapshot));
   assert.equal(tableOf(planPass(snapshot))?.mode, 'accept');
 });
+
+test('under Accept, clients are sent to https:// on request, from when all nodes accept it until the request ends', () => {
+  const s3 = { mode: 'Accept', endpointScheme: 'HTTPS', secretRef: { name: 'lake-s3' } };
+  const plain = runningSnapshot();
+  let snapshot = withSecret(withFields(carried(plain, planPass(plain), { read: true }), { tls: { s3 } }), certify());
+  /** Carries out a pass, and returns the schemes that it gives for S3 and for the admin port. */
+  const step = (nodes: { readonly read: boolean }): string => {
+    const pass = planPass(snapshot);
+    snapshot = carried(snapshot, pass, nodes);
+    return [pass.status.endpoints?.s3, pass.status.endpoints?.admin].map((url) => url?.split(':')[0]).join(' ');
+  };
+  assert.deepEqual([step({ read: false }), step({ read: true }), step({ read: true })], ['http http', 'http http', 'https http']);
+  snapshot = withSecret(snapshot, certify());
+  assert.deepEqual([step({ read: false }), step({ read: false })], ['https http', 'https http'], 'during a renewal');
+  snapshot = withFields(snapshot, ask('Require'));
+  assert.deepEqual([step({ read: true }), step({ read: true })], ['https http', 'https https']);
+  snapshot = withFields(snapshot, ask('Accept'));
+  assert.equal(step({ read: true }), 'http http');
+  snapshot = withFields(snapshot, { tls: { s3: { ...s3, mode: 'Disabled' } } });
+  assert.equal(step({ read: true }), 'http http');
+});

@@ -1,0 +1,39 @@
+/** Mistakes in a cluster's spec that the API server admits. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { readAppliedSecrets } from '../../../operator/observe/applied-config.ts';
+import { planPass } from '../../../operator/plan/pass.ts';
+import { runningSnapshot } from '../sample-snapshot.ts';
+import { condition, conditionText, filesOf, withFields } from './pass-views.ts';
+
+const passWith = (fields: object) => planPass(withFields(runningSnapshot(), fields));
+
+test('a rule of a remote that has an unknown field allows nothing, and the other rules apply', () => {
+  const rule = { namespace: 'vision', bucket: 'corp' };
+  const allow = [
+    { ...rule, prefixes: ['vision/'] },
+    { ...rule, prefix: 'shared/' },
+  ];
+  const pass = passWith({ remotes: [{ name: 'origin', provider: 'AWS', credentials: { anonymous: true }, allow }] });
+  assert.deepEqual(structuredClone(readAppliedSecrets(filesOf(pass))?.remotes?.[0]?.allow), [allow[1]]);
+  assert.match(conditionText(pass.status, 'Stalled'), /^True UnknownField: spec\.remotes\[0\]\.allow\[0\]\.prefixes is an unknown key/);
+  assert.match(condition(pass.status, 'Ready'), /^True/);
+});
+
+test('a quantity that Kubernetes cannot parse stalls the cluster with its field and value', () => {
+  const resources = { limits: { memory: '16GiB' } };
+  const cases = [
+    ['pod', { pod: { resources } }],
+    ['disruption.guardPod', { disruption: { guardPod: { resources } } }],
+  ] as const;
+  for (const [path, fields] of cases) {
+    const text = conditionText(passWith(fields).status, 'Stalled');
+    assert.ok(text.startsWith(`True Invalid: spec.${path}.resources.limits.memory = "16GiB": expected a Kubernetes quantity`), text);
+  }
+});
+
+test('every form of a quantity is valid, and those of disabled guards do not count', () => {
+  const requests = { cpu: '500m', memory: '16Gi', a: 2, b: '1.5', c: '1e3', d: '.5G', e: '+1k' };
+  const disruption = { guard: false, guardPod: { resources: { limits: { memory: '1GiB' } } } };
+  assert.equal(condition(passWith({ pod: { resources: { requests } }, disruption }).status, 'SpecValid'), 'True Valid');
+});
