@@ -88,7 +88,7 @@ function judgeLack(check: Check, { isAllowed, isRevoked, newAccount, last }: Ans
     ...(isAllowed === false ? [`spec.allowedNamespaces of OpenLakeCluster ${home}/${name} does not allow the namespace ${namespace}`] : []),
     ...(isRevoked ? [`no RoleBinding lets the operator use the Secrets of the namespace ${namespace}`] : []),
   ];
-  const unknown = no('NamespaceNotEnabled', `the API server has yet to tell whether the namespace ${namespace} is enabled`);
+  const unknown = explainUndecided(check);
   if (causes.length === 0) return { ...(previous ?? { ...open, lack: unknown }), nextCheckMs: open.nextCheckMs };
   const message = `${causes.join(', and ')}: an administrator enables it with ${command}`;
   const before = previous ?? recallLapse(check, nowMs);
