@@ -25,7 +25,11 @@ const putOf =
 
 type Timing = { readonly medianMs: number; readonly longestMs: number; readonly failed: number };
 
-async function timeCalls(team: Team, call: Call, { count, pauseMs }: { readonly count: number; readonly pauseMs: number }): Promise<Timing> {
+async function timeCalls(
+  team: Team,
+  call: Call,
+  { count, pauseMs }: { readonly count: number; readonly pauseMs: number },
+): Promise<Timing> {
   const durationsMs: number[] = [];
   let failed = 0;
   for (let number = 0; number < count; number += 1) {

@@ -90,9 +90,10 @@ export async function fill(team: Team, prefix: string, { count, body }: { readon
 
 /** Keeps one request in flight on each connection. `callOf` gets the number of the request. */
 export function startLoad(team: Team, connections: number, callOf: (number: number) => Call): Load {
-  let [started, succeeded, failed, isStopping] = [0, 0, 0, false];
+  const stopping = new AbortController();
+  let [started, succeeded, failed] = [0, 0, 0];
   const connection = async (): Promise<void> => {
-    while (!isStopping) {
+    while (!stopping.signal.aborted) {
       started += 1;
       if ((await team.send(callOf(started))) === 200) succeeded += 1;
       else failed += 1;
@@ -100,7 +101,7 @@ export function startLoad(team: Team, connections: number, callOf: (number: numb
   };
   const running = Promise.all(Array.from({ length: connections }, connection));
   const stop = async (): Promise<void> => {
-    isStopping = true;
+    stopping.abort();
     await running;
   };
   return { succeeded: () => succeeded, failed: () => failed, stop };

@@ -44,7 +44,8 @@ export function isAllowed(principal: Principal, permission: Permission, resource
     policy.filter((one) => names(one, principal) && covers(one, permission) && holds(one, context)).map(({ Effect }) => Effect);
   const granted = [...effects(principal.identityPolicy), ...effects(resourcePolicy)];
   const session = principal.sessionPolicy === undefined ? ['Allow'] : effects(principal.sessionPolicy);
-  if (principal.type === 'Account') return [...POLICY_ACTIONS, ...RATE_LIMIT_ACTIONS].includes(permission.action) || !granted.includes('Deny');
+  if (principal.type === 'Account')
+    return [...POLICY_ACTIONS, ...RATE_LIMIT_ACTIONS].includes(permission.action) || !granted.includes('Deny');
   return ![...granted, ...session].includes('Deny') && granted.includes('Allow') && session.includes('Allow');
 }
 
