@@ -50,6 +50,8 @@ export type FakeKube = AsyncDisposable & {
   readonly watches: () => number;
   /** The namespaces in which the operator may not use Secrets. */
   readonly withoutSecrets: Set<string>;
+  /** The RoleBinding that gives the permission elsewhere, as the authorizer names it, and the operator's user name. */
+  readonly rbac: { bindingName?: string; username?: string };
 };
 
 type Watcher = { readonly collection: string; readonly selector: string; readonly response: http.ServerResponse; silent: boolean };
@@ -60,6 +62,7 @@ export async function startFakeKube(): Promise<FakeKube> {
   const faults: Fault[] = [];
   const watchers = new Set<Watcher>();
   const withoutSecrets = new Set<string>();
+  const rbac: FakeKube['rbac'] = {};
   let writes = 0;
   let cutAt = Number.POSITIVE_INFINITY;
 
@@ -78,7 +81,7 @@ export async function startFakeKube(): Promise<FakeKube> {
         return;
       }
       requests.push(text);
-      if (request.method !== 'GET' && !/\/(leases|events|selfsubjectaccessreviews)\b/.test(text)) writes += 1;
+      if (request.method !== 'GET' && !/\/(leases|events|selfsubject(access)?reviews)\b/.test(text)) writes += 1;
       try {
         const fault = faults.find((candidate) => candidate.times > 0 && candidate.matches(text));
         if (fault !== undefined) {
@@ -98,6 +101,13 @@ export async function startFakeKube(): Promise<FakeKube> {
   let minor = '36';
   let definition: object | undefined = { components: { schemas: { cluster: definedSchema() } } };
 
+  const reviewAccess = (review: Stored | undefined): object => {
+    const { resourceAttributes } = (review?.spec ?? {}) as { readonly resourceAttributes: { readonly namespace: string } };
+    if (withoutSecrets.has(resourceAttributes.namespace)) return { allowed: false };
+    const reason = rbac.bindingName && `RBAC: allowed by RoleBinding "${rbac.bindingName}/${resourceAttributes.namespace}"`;
+    return { allowed: true, reason };
+  };
+
   const handle = (call: {
     readonly method: string;
     readonly url: URL;
@@ -108,10 +118,8 @@ export async function startFakeKube(): Promise<FakeKube> {
     if (url.pathname === OPENAPI_PATH && definition !== undefined) return reply(response, 200, definition);
     if (url.pathname === '/version') return reply(response, 200, { major: '1', minor });
     const { collection, name, part } = parsePath(url.pathname);
-    if (collection.endsWith('/selfsubjectaccessreviews')) {
-      const { resourceAttributes } = (body?.spec ?? {}) as { readonly resourceAttributes: { readonly namespace: string } };
-      return reply(response, 201, { status: { allowed: !withoutSecrets.has(resourceAttributes.namespace) } });
-    }
+    if (collection.endsWith('/selfsubjectaccessreviews')) return reply(response, 201, { status: reviewAccess(body) });
+    if (collection.endsWith('/selfsubjectreviews')) return reply(response, 201, { status: { userInfo: { username: rbac.username } } });
     if (collection.endsWith('/secrets') && withoutSecrets.has(namespaceOf(collection) ?? ''))
       throw new Refused(403, 'Forbidden', NO_PERMISSION);
     if (method === 'GET' && name === undefined) {
@@ -195,6 +203,7 @@ export async function startFakeKube(): Promise<FakeKube> {
     store,
     requests,
     withoutSecrets,
+    rbac,
     fail: (part, fault) => void faults.push({ ...fault, matches: (text) => text.includes(part) }),
     cutAfter: (more) => {
       cutAt = writes + more;

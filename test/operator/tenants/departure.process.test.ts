@@ -9,6 +9,7 @@ import { bucket, mayList, type Resource, type RunningTenants, runTenants, user }
 
 const secretOf = ({ namespace, name }: Resource) => ({ collection: `/api/v1/namespaces/${namespace}/secrets`, name });
 const readerOf = (name: string, more: object = {}): object => ({ buckets: [{ name, access: 'ReadOnly' }], ...more });
+const readerOfAll = (...some: readonly string[]): object => ({ buckets: some.map((name) => ({ name, access: 'ReadOnly' })) });
 
 const ownerless = (object: Stored | undefined, name: string): Stored => {
   const { status: _status, metadata: { uid: _uid, ownerReferences: _owners, ...metadata } = {}, ...rest } = object ?? {};
@@ -62,6 +63,39 @@ describe('a team', () => {
     await eventually(() => store.get(job) === undefined);
     await assert.rejects(mayList(client, 'left'), { name: 'InvalidAccessKeyId' });
     await tenants.waitFor(data, 'BucketNotEmpty');
+  });
+
+  test('keeps its access after a rename of the operator, can only lose some, and is suspended with its RoleBinding', async () => {
+    const [job, denied] = [user('kept', 'job'), bucket('kept', 'kept-denied')];
+    const { store, withoutSecrets, rbac } = tenants.kube;
+    const binding = { collection: '/apis/rbac.authorization.k8s.io/v1/namespaces/kept/rolebindings', name: 'tenant' };
+    store.put(binding, { metadata: { namespace: 'kept', name: 'tenant' }, subjects: [{ kind: 'User', name: 'old' }] } as Stored);
+    Object.assign(rbac, { bindingName: 'tenant', username: 'old' });
+    const names = ['kept-same', 'kept-removed', 'kept-denied', 'kept-added'];
+    for (const name of names) await tenants.apply(bucket('kept', name), {});
+    const { arn } = await tenants.apply(job, readerOfAll('kept-same', 'kept-removed', 'kept-denied'));
+    const client = tenants.clientOf(job);
+    const readable = (): Promise<boolean[]> => Promise.all(names.map((name) => mayList(client, name)));
+
+    await tenants.restart(() => {
+      rbac.username = 'new';
+      withoutSecrets.add('kept');
+    });
+    await tenants.waitFor(job, 'RoleBindingOutdated');
+    tenants.advance(60_000);
+    const Statement = [{ Effect: 'Deny', Principal: { AWS: arn }, Action: 's3:ListBucket', Resource: 'arn:aws:s3:::kept-denied' }];
+    await tenants.apply(denied, { policy: { Version: '2012-10-17', Statement } }, 'RoleBindingOutdated');
+    const changed = readerOfAll('kept-same', 'kept-denied', 'kept-added');
+    const { conditions } = await tenants.apply(job, changed, 'RoleBindingOutdated');
+    assert.deepEqual([await readable(), conditions?.[1]?.status], [[true, false, false, false], 'True']);
+
+    await tenants.restart(() => {
+      store.remove(binding);
+    });
+    await tenants.waitFor(job, 'NamespaceNotEnabled');
+    tenants.advance(60_000);
+    await tenants.apply(job, { ...changed, keys: { gracePeriodSeconds: 1 } }, 'NamespaceNotEnabled');
+    assert.deepEqual(await readable(), [false, false, false, false]);
   });
 
   test("takes up its bucket, user and Secret after a restore, but no Secret with another user's key", async () => {
