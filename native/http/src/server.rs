@@ -36,6 +36,9 @@ use std::time::Duration;
 /// How often a drain checks for remaining connections.
 const DRAIN_PERIOD: Duration = Duration::from_millis(10);
 
+/// How often the limits that delay a transfer are checked for a change.
+const LIMITS_PERIOD: Duration = Duration::from_secs(1);
+
 /// The address and settings of a server.
 #[derive(Clone)]
 pub struct ServerOptions {
@@ -113,6 +116,13 @@ impl<O: Objects> Port for ServerState<O> {
     }
 }
 
+async fn keep_refreshing_limits<O: Objects>(state: Rc<ServerState<O>>) {
+    while state.is_in_use() {
+        state.runtime.sleep(LIMITS_PERIOD).await;
+        state.subjects.refresh(&state.objects, &state.signers).await;
+    }
+}
+
 /// A running S3 port. Clones are handles to the same one.
 #[derive(Clone)]
 pub struct Server {
@@ -154,6 +164,7 @@ impl Server {
             watched.timers.sweep(&watched.runtime, period, || watched.is_in_use()).await;
         });
         runtime.spawn(keep_delivering(state.clone()));
+        runtime.spawn(keep_refreshing_limits(state.clone()));
         Ok(Server {
             port: state,
             runtime: runtime.clone(),

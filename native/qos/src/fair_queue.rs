@@ -12,6 +12,7 @@ pub struct FairQueue<K, T> {
     order: BTreeSet<Rank<K>>,
     /// The service that the last flow had received when it was served.
     virtual_time: u64,
+    holders: usize,
 }
 
 /// What a flow holds, the service that it has received, and its key.
@@ -30,6 +31,7 @@ impl<K, T> Default for FairQueue<K, T> {
             flows: BTreeMap::new(),
             order: BTreeSet::new(),
             virtual_time: 0,
+            holders: 0,
         }
     }
 }
@@ -81,6 +83,11 @@ impl<K: Copy + Ord, T> FairQueue<K, T> {
         self.flows.get(&key).map_or(0, |flow| flow.held)
     }
 
+    /// How many flows hold any of it.
+    pub fn holders(&self) -> usize {
+        self.holders
+    }
+
     pub fn hold(&mut self, key: K, amount: u64) {
         self.change(key, |flow| flow.held += amount);
     }
@@ -99,7 +106,9 @@ impl<K: Copy + Ord, T> FairQueue<K, T> {
         if !flow.waiting.is_empty() {
             self.order.remove(&(flow.held, flow.served, key));
         }
+        self.holders -= usize::from(flow.held > 0);
         let result = change(flow);
+        self.holders += usize::from(flow.held > 0);
         if !flow.waiting.is_empty() {
             self.order.insert((flow.held, flow.served, key));
         } else if flow.held == 0 && flow.served <= self.virtual_time {
@@ -182,7 +191,7 @@ mod tests {
                 queue.release(key, queue.held(key));
             }
             queue.forget_idle_flows();
-            prop_assert!(queue.flows.is_empty());
+            prop_assert!(queue.flows.is_empty() && queue.holders() == 0);
         }
     }
 }

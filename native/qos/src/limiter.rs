@@ -86,6 +86,11 @@ impl Limiter {
         self.tokens(Unit::Bytes).has_backlog(now)
     }
 
+    /// Whether a request may be waiting for it.
+    pub fn has_debt(&self) -> bool {
+        [Unit::Requests, Unit::Bytes].into_iter().any(|unit| self.tokens(unit).has_debt())
+    }
+
     pub fn reserve(self: &Arc<Self>, unit: Unit, amount: u64, now: Instant) -> Reservation {
         Reservation {
             position: self.tokens(unit).reserve(amount, now),

@@ -101,11 +101,10 @@ impl TokenBucket {
         self.used = self.used.saturating_sub(1);
     }
 
-    /// Takes tokens for work that is done already. The debt is at most a full backlog.
+    /// Takes tokens for work that is done already.
     pub fn charge(&mut self, tokens: u64, now: Instant) {
         self.refill(now);
-        let room = (self.balance + self.backlog_limit()).max(0.0);
-        self.balance -= room.min(tokens as f64);
+        self.balance -= tokens as f64;
         self.used += tokens;
     }
 
@@ -134,6 +133,10 @@ impl TokenBucket {
             true => self.used += tokens,
             false => self.add(tokens as f64),
         }
+    }
+
+    pub fn has_debt(&self) -> bool {
+        self.balance < 0.0
     }
 
     pub fn has_backlog(&mut self, now: Instant) -> bool {
@@ -227,10 +230,10 @@ mod tests {
     }
 
     #[test]
-    fn a_charge_blocks_requests_for_a_bounded_time() {
+    fn a_charge_blocks_requests_until_it_is_repaid() {
         let mut bucket = limited(10, 1.0);
-        bucket.charge(1_000_000, at_ms(0));
-        assert_eq!([10_000, 10_200].map(|time| bucket.try_take(at_ms(time))), [false, true]);
+        bucket.charge(1_020, at_ms(0));
+        assert_eq!([100_000, 100_200].map(|time| bucket.try_take(at_ms(time))), [false, true]);
     }
 
     proptest! {

@@ -88,7 +88,9 @@ async fn charge_bucket<O: Objects>(state: &ServerState<O>, request: &Request<'_>
         return Ok(());
     };
     input.meter.admit_bucket(bucket, direction_of(request.operation))?;
-    request.is_paced.set(input.meter.limits_bytes());
+    let is_paced = input.meter.limits_bytes();
+    request.is_paced.set(is_paced);
+    input.account.is_paced.set(is_paced && direction_of(request.operation).is_some());
     Ok(())
 }
 

@@ -134,6 +134,13 @@ impl Meter {
         self.request.borrow().limiting(Unit::Bytes).next().is_some()
     }
 
+    /// The refusal of the limit that paces the request's body, if one does.
+    pub fn refusal_of_paced(&self) -> Option<Failure> {
+        let request = self.request.borrow();
+        request.direction?;
+        request.limiting(Unit::Bytes).next().map(|subject| subject.refusal(Unit::Bytes))
+    }
+
     /// The limit that may delay the request. `is_batch`: its keys are paced too.
     pub fn pacing_limit(&self, is_batch: bool) -> Option<&'static str> {
         let request = self.request.borrow();

@@ -39,7 +39,7 @@ const NAME_CHARACTERS: usize = 160;
 /// A parsed record.
 pub(crate) struct KnownSigner {
     /// That of the record.
-    key: String,
+    pub key: String,
     is_role: bool,
     name: String,
     pub id: Option<String>,

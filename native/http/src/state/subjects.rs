@@ -5,13 +5,15 @@ use crate::load::subject::{Subject, SubjectKind};
 use crate::load::tally::Tally;
 use crate::objects::Objects;
 use crate::state::parsed_settings::ParsedSettings;
-use crate::state::signers::KnownSigner;
+use crate::state::signers::{KnownSigner, KnownSigners};
 use openlake_io::Runtime;
 use openlake_object::BucketView;
 use openlake_policy::Principal;
-use openlake_qos::RateLimit;
+use openlake_qos::{Limiter, RateLimit};
+use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::rc::Rc;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 const SETTING: &str = "rate-limit";
@@ -25,6 +27,8 @@ pub(crate) struct Subjects {
     pub root: Rc<Subject>,
     pub anonymous: Rc<Subject>,
     buckets: ParsedSettings<Rc<Subject>>,
+    /// By the name of the signer record or the bucket.
+    limiters: RefCell<BTreeMap<(SubjectKind, String), Weak<Limiter>>>,
 }
 
 impl Subjects {
@@ -39,6 +43,7 @@ impl Subjects {
             root: unlimited(Principal::Root),
             anonymous: unlimited(Principal::Anonymous),
             buckets: ParsedSettings::new(SETTING, LOOKUP_TIMEOUT),
+            limiters: RefCell::default(),
             ledger,
         }
     }
@@ -46,7 +51,9 @@ impl Subjects {
     pub fn of_signer(&self, signer: &KnownSigner) -> Rc<Subject> {
         let new = || {
             let name = signer.principal().to_string();
-            Rc::new(self.ledger.subject(SubjectKind::User, &name, signer.rate_limit, self.runtime.now()))
+            let subject = self.ledger.subject(SubjectKind::User, &name, signer.rate_limit, self.runtime.now());
+            self.note_limiter(&signer.key, &subject);
+            Rc::new(subject)
         };
         signer.subject.get_or_init(new).clone()
     }
@@ -64,7 +71,36 @@ impl Subjects {
         let new = with_limit.clone();
         let parse = move |text: Option<Rc<str>>| new(limit_in(text.as_deref().unwrap_or_default()));
         let read = self.buckets.read(&self.runtime, objects, (name, view), parse).await;
-        read.unwrap_or_else(|| with_limit(self.ledger.known_limit(SubjectKind::Bucket, name)))
+        let subject = read.unwrap_or_else(|| with_limit(self.ledger.known_limit(SubjectKind::Bucket, name)));
+        self.note_limiter(name, &subject);
+        subject
+    }
+
+    fn note_limiter(&self, record: &str, subject: &Subject) {
+        if let Some(limiter) = &subject.limiter {
+            self.limiters
+                .borrow_mut()
+                .insert((subject.kind, record.to_owned()), Arc::downgrade(limiter));
+        }
+    }
+
+    /// Reads again the limits that delay a transfer. Otherwise it would learn of a change only from another request to this node.
+    pub async fn refresh<O: Objects>(&self, objects: &O, signers: &KnownSigners) {
+        let mut delaying = Vec::new();
+        self.limiters.borrow_mut().retain(|record, limiter| {
+            let Some(limiter) = limiter.upgrade() else { return false };
+            delaying.extend(limiter.has_debt().then(|| record.clone()));
+            true
+        });
+        for (kind, name) in delaying {
+            if kind == SubjectKind::User {
+                if let Ok(Some(signer)) = signers.of(objects, [&name, ""]).await {
+                    self.of_signer(&signer);
+                }
+            } else if let Ok(view) = objects.bucket(&name).await {
+                self.of_bucket(objects, &name, view).await;
+            }
+        }
     }
 }
 

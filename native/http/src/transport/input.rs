@@ -187,6 +187,7 @@ impl Input {
         (self.body_bytes, self.path) = (0, DataPath::Http);
         self.sender = Sender::default();
         self.account.user.set(User::NODE);
+        self.account.is_paced.set(false);
         self.pace = Pace::new(self.timer.body_timeout.get());
         self.lease = Weak::new();
         self.undecoded = Bytes::new();

@@ -171,5 +171,16 @@ fn bodies_and_batches_are_paced_and_none_is_taken_for_slow() {
         assert_eq!(seconds_of(batch("0\n".to_owned())).await, 30);
         assert_eq!(seconds_of(batch("missing\n".repeat(105))).await, 8);
         assert!(node.control.slow.borrow().is_empty());
+
+        let lift = async {
+            node.runtime.sleep(Duration::from_secs(15)).await;
+            let removed = node
+                .store
+                .catalog
+                .write_bucket_settings("bucket", "rate-limit", None, Condition::None);
+            removed.await.expect("the setting is removed");
+        };
+        let (seconds, ()) = futures_util::join!(seconds_of(of_two("GET", Vec::new())), lift);
+        assert!((5..=6).contains(&seconds), "lifting the limit frees running transfers: {seconds} s");
     });
 }

@@ -10,7 +10,7 @@
 mod readers;
 
 use crate::body::lease::{Client, MemoryLease, MemoryLeases};
-use crate::requester::account::{MemoryWait, current_user};
+use crate::requester::account::{MemoryWait, current_user, is_paced};
 use futures_channel::oneshot;
 use openlake_io::Runtime;
 use openlake_qos::{FairQueue, User};
@@ -43,7 +43,7 @@ pub(crate) struct BodyBudget {
     borrowed: Cell<usize>,
     readers: RefCell<Readers>,
     /// It also knows what each flow holds.
-    waiting: RefCell<FairQueue<Flow, oneshot::Sender<Hold>>>,
+    waiting: RefCell<Queue>,
     leases: Rc<MemoryLeases>,
 }
 
@@ -56,14 +56,22 @@ pub(crate) enum BodyKind {
     Small,
     Download,
     Upload,
+    /// A download or upload that a rate limit paces, and that therefore keeps its memory for long.
+    Paced,
 }
 
 /// The bodies that wait in one FIFO.
 type Flow = (User, BodyKind);
+type Queue = FairQueue<Flow, oneshot::Sender<Hold>>;
 
 fn flow_of(kind: BodyKind, bytes: usize) -> Flow {
-    let is_small = bytes <= SMALL_BYTES && kind != BodyKind::Overdue;
-    (current_user(), if is_small { BodyKind::Small } else { kind })
+    let kind = match kind {
+        BodyKind::Overdue => kind,
+        _ if bytes <= SMALL_BYTES => BodyKind::Small,
+        _ if is_paced() => BodyKind::Paced,
+        _ => kind,
+    };
+    (current_user(), kind)
 }
 
 /// Memory taken. Dropping it gives it back.
@@ -175,7 +183,7 @@ impl BodyBudget {
             return self.take_leaving(bytes.min(self.bytes / 2), 0);
         }
         let (flow, mut waiting) = (flow_of(kind, bytes), self.waiting.borrow_mut());
-        let hold = self.take_need(flow, bytes, waiting.held(flow) as usize, waiting.is_empty())?;
+        let hold = self.take_need(flow, bytes, &waiting, waiting.is_empty())?;
         Some(hold.owned_by(flow, &mut waiting))
     }
     /// The same, but waits for it. A caller that waits must hold no memory that others wait for.
@@ -198,17 +206,25 @@ impl BodyBudget {
         }
     }
 
-    /// `held`: by the flow. `is_next`: no large body is ahead of it. A body that needs more than half of all memory counts as needing half,
+    /// `is_next`: no large body is ahead of it. A body that needs more than half of all memory counts as needing half,
     /// so a stream of small bodies cannot starve it.
-    fn take_need(self: &Rc<BodyBudget>, flow: Flow, bytes: usize, held: usize, is_next: bool) -> Option<Hold> {
-        let bytes = bytes.min(self.bytes / 2);
+    fn take_need(self: &Rc<BodyBudget>, flow: Flow, bytes: usize, holdings: &Queue, is_next: bool) -> Option<Hold> {
+        let (bytes, held) = (bytes.min(self.bytes / 2), holdings.held(flow) as usize);
         let reserved = match flow {
             (_, BodyKind::Small) => return self.take_leaving(bytes, 0),
             (_, BodyKind::Overdue) => return self.take_leaving(bytes, self.kept_for_small()),
             _ => self.bytes / RESERVED_FOR_SMALL - self.used_reserve(),
         };
-        let common = is_next.then(|| self.take_leaving(bytes, reserved)).flatten();
+        let headroom = if self.must_leave_room(flow, bytes, holdings) { bytes } else { 0 };
+        let common = is_next.then(|| self.take_leaving(bytes, reserved + headroom)).flatten();
         common.or_else(|| self.borrow_need(flow, bytes, held))
+    }
+    /// Whether a body must leave room for another. Otherwise slow bodies would take over all that a quick one releases, and its user's next
+    /// request would wait for them.
+    fn must_leave_room(&self, flow: Flow, bytes: usize, holdings: &Queue) -> bool {
+        let (held, common) = (holdings.held(flow) as usize, self.bytes - self.bytes / RESERVED_FOR_SMALL);
+        let has_rivals = holdings.holders() > 1 || flow.1 == BodyKind::Paced;
+        held > 0 && has_rivals && held + bytes > common / (holdings.holders() + 1)
     }
     /// One flow may borrow half of the readers' reserve, and so may all uploads together. A quarter stays for spans and overdue
     /// downloads.
@@ -216,7 +232,7 @@ impl BodyBudget {
         let half = self.span_reserve() / 2;
         let limit = if kind == BodyKind::Upload { half } else { half + half / 2 };
         let holds_little = user != User::NODE && (held == 0 || held + bytes <= half);
-        if !holds_little || self.borrowed.get() + bytes > limit {
+        if !holds_little || kind == BodyKind::Paced || self.borrowed.get() + bytes > limit {
             return None;
         }
         let mut hold = self.take_leaving(bytes, self.kept_for_small())?;
@@ -251,13 +267,13 @@ impl BodyBudget {
         }
     }
     /// The first flow whose next body gets memory, or has given up and gets none. Small bodies and borrowers pass a large one that waits.
-    fn next_to_leave(self: &Rc<BodyBudget>, waiting: &FairQueue<Flow, oneshot::Sender<Hold>>) -> Option<(Flow, Option<Hold>)> {
+    fn next_to_leave(self: &Rc<BodyBudget>, waiting: &Queue) -> Option<(Flow, Option<Hold>)> {
         let mut is_next = true;
         for (flow, bytes, waiter) in waiting.heads() {
             if waiter.is_canceled() {
                 return Some((flow, None));
             }
-            if let Some(hold) = self.take_need(flow, bytes as usize, waiting.held(flow) as usize, is_next) {
+            if let Some(hold) = self.take_need(flow, bytes as usize, waiting, is_next) {
                 return Some((flow, Some(hold)));
             }
             is_next &= flow.1 == BodyKind::Small;
@@ -268,7 +284,7 @@ impl BodyBudget {
 
 impl Hold {
     /// Counts the need of a large body for its flow.
-    fn owned_by<T>(mut self, flow: Flow, holdings: &mut FairQueue<Flow, T>) -> Hold {
+    fn owned_by(mut self, flow: Flow, holdings: &mut Queue) -> Hold {
         if flow.1 != BodyKind::Small {
             self.usage = Usage::Need(flow);
             holdings.hold(flow, self.bytes as u64);

@@ -23,6 +23,8 @@ thread_local! {
 pub struct RequestAccount {
     /// It is set once the signature is verified.
     pub user: Cell<User>,
+    /// Whether a rate limit paces its body.
+    pub is_paced: Cell<bool>,
     is_connected: Box<dyn Fn() -> bool>,
     /// Waits for memory that overlap, as those of a batch do, count once.
     memory_waits: Cell<u32>,
@@ -34,6 +36,7 @@ impl RequestAccount {
     pub fn new(is_connected: impl Fn() -> bool + 'static) -> Rc<RequestAccount> {
         Rc::new(RequestAccount {
             user: Cell::new(User::NODE),
+            is_paced: Cell::new(false),
             is_connected: Box::new(is_connected),
             memory_waits: Cell::new(0),
             waiting_since: Cell::default(),
@@ -58,6 +61,11 @@ impl RequestAccount {
 /// The user for whom the calling task works.
 pub fn current_user() -> User {
     CURRENT.with_borrow(|account| account.as_ref().map_or(User::NODE, |account| account.user.get()))
+}
+
+/// Whether a rate limit paces the body of the calling task.
+pub(crate) fn is_paced() -> bool {
+    CURRENT.with_borrow(|account| account.as_ref().is_some_and(|account| account.is_paced.get()))
 }
 
 /// Whether the client of the calling task has gone while its request waited in a queue for this long.

@@ -225,6 +225,37 @@ fn users_get_the_same_memory_however_many_connections_they_have() {
 }
 
 #[test]
+fn the_slow_uploads_of_several_users_leave_a_quick_one_its_place() {
+    for is_paced in [false, true] {
+        with_clients(async move |runtime, _| {
+            let (budget, end) = (BodyBudget::new(26 * MIB), runtime.now().after(Duration::from_secs(300)));
+            // Returns the longest wait of its uploads, which begin after `start`, and each take `duration`.
+            let upload = async |name: String, is_paced: bool, start: Duration, duration: Duration| {
+                let (account, mut longest) = (RequestAccount::new(|| true), Duration::ZERO);
+                account.user.set(User::named(&name));
+                account.is_paced.set(is_paced);
+                runtime.sleep(start).await;
+                while runtime.now() < end {
+                    let began = runtime.now();
+                    let hold = account
+                        .run(Box::pin(budget.admit(&runtime, Upload, 2 * MIB, Duration::from_secs(5))))
+                        .await;
+                    longest = longest.max(runtime.now().since(began));
+                    runtime.sleep(duration).await;
+                    drop(hold);
+                    runtime.sleep(Duration::from_millis(1)).await;
+                }
+                longest
+            };
+            let slow = (0..30).map(|number| upload((number % 3).to_string(), is_paced, Duration::ZERO, Duration::from_secs(24)));
+            let quick = upload("quick".to_owned(), false, Duration::from_secs(30), Duration::from_millis(100));
+            let (_, longest) = futures_util::join!(futures_util::future::join_all(slow), quick);
+            assert!(longest < Duration::from_secs(1), "paced: {is_paced}, {longest:?}");
+        });
+    }
+}
+
+#[test]
 fn many_readers_of_one_user_leave_spans_to_another() {
     let (budget, [busy, other]) = (BodyBudget::new(32 * MIB), ["busy", "other"].map(User::named));
     let crowd: Vec<Reader> = (0..63).map(|_| Reader::join(&budget, busy)).collect();
