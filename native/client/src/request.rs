@@ -155,8 +155,6 @@ impl<'a> Request<'a> {
         match self.method {
             "PUT" if self.body_sha256.is_none() && self.body_length() > 0 => Some(twin.query("partNumber", "1").query("uploadId", "none")),
             "GET" if !self.key.is_empty() => Some(twin.header("if-match", "\"none\"")),
-            // An entry without a key.
-            "POST" if self.query.text() == "batch=" => Some(twin.query("batch", "").document("?")),
             _ => None,
         }
     }

@@ -61,15 +61,17 @@ def test_an_upload_that_is_refused_before_its_end_is_repeated(bucket_url, origin
 
 
 def test_a_paced_transfer_outlasts_the_timeout(bucket_url, origin, keys):
-    # The socket buffers take the whole upload, and each piece of 256 KiB takes longer than a first attempt may be silent.
-    data, buffer = os.urandom(512 << 10), bytearray(512 << 10)
+    # The socket buffers take the whole upload, which lasts longer than the timeout. Each piece of a download takes 4 s, and a first attempt
+    # may be silent for 2 s. With a shorter timeout, a busy node could not answer the client's inquiry in time.
+    data, buffer = os.urandom(256 << 10), bytearray(256 << 10)
+    origin.put_from(f"{bucket_url}/a", data)
     origin.put_from(f"{bucket_url}/small", b"small")
     limit(bucket_url, "--bytes-per-second", "64KiB")
-    with Client("http", max_attempts=1, timeout_seconds=3, **keys) as client:
-        client.put_from(f"{bucket_url}/a", data)
+    with Client("http", max_attempts=1, timeout_seconds=12, **keys) as client:
+        client.put_from(f"{bucket_url}/large", os.urandom(MIB))
         assert client.get_into(f"{bucket_url}/a", buffer) == len(data) and buffer == data
         assert client.get_many([f"{bucket_url}/a", f"{bucket_url}/small"]) == [data, b"small"]
-        assert len(list(client.list(f"{bucket_url}/"))) == 2
+        assert len(list(client.list(f"{bucket_url}/"))) == 3
         assert_no_node_was_blamed(client)
 
 

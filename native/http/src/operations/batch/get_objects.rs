@@ -134,6 +134,10 @@ struct Transfer<'b, O: Objects> {
 
 impl<O: Objects> Transfer<'_, O> {
     async fn run(&mut self, entries: &[Entry]) -> Result<(), SendError> {
+        // The head names the limit, so the client knows why the body may stand still.
+        if self.meter.pacing_limit(true).is_some() {
+            self.flush(false).await?;
+        }
         for (index, entry) in entries.iter().enumerate() {
             // The request itself was charged for the first key.
             if let Some(pacing) = (index > 0).then(|| self.meter.note_key()).flatten() {
