@@ -12,14 +12,16 @@ use std::time::Duration;
 const FIRST_DEPTH: u64 = 8;
 const LARGEST_DEPTH: u64 = 1 << 16;
 /// A measurement lasts this long and this many calls, but not longer than the longest interval.
-const INTERVAL: Duration = Duration::from_millis(200);
+const INTERVAL: Duration = Duration::from_millis(400);
 const INTERVAL_CALLS: u32 = 100;
 const LONGEST_INTERVAL: Duration = Duration::from_secs(1);
 /// A depth is worth twice another if it raises the product by this factor.
 const WORTHWHILE_GAIN: f64 = 1.15;
+/// A difference between two counts of calls is no chance beyond this many standard deviations.
+const SIGNIFICANT_DEVIATIONS: f64 = 2.5;
 /// Added to each user's calls in a measurement, so that the chance arrivals of an occasional user decide nothing.
 const DAMPING_CALLS: f64 = 8.0;
-/// Measurements between a failed trial and the next one.
+/// Measurements between a failed trial of half the depth and the next trial.
 const REST_INTERVALS: u32 = 4;
 
 /// When a gate limits its server, and at what price.
@@ -76,6 +78,17 @@ struct Interval {
 impl Interval {
     fn throughput(&self) -> f64 {
         f64::from(self.calls) / self.elapsed.as_secs_f64()
+    }
+
+    /// Whether a user has less than a third of the calls (of two users), and had more in another measurement than chance explains.
+    fn starves_a_user_of(&self, other: &Interval) -> bool {
+        let scale = other.elapsed.as_secs_f64() / self.elapsed.as_secs_f64();
+        let least_calls = f64::from(self.calls) / (other.calls_by_user.len() + 1) as f64;
+        other.calls_by_user.iter().any(|(user, calls_there)| {
+            let calls = f64::from(self.calls_by_user.get(user).copied().unwrap_or(0));
+            let (here, there) = (scale * calls, f64::from(*calls_there));
+            calls < least_calls && there - here > SIGNIFICANT_DEVIATIONS * (there + here).sqrt()
+        })
     }
 
     /// The product of the users' throughputs, relative to that of another measurement.
@@ -164,7 +177,7 @@ impl DepthControl {
             Phase::Trying { direction, .. } => {
                 self.next_trial = direction.opposite();
                 self.depth = self.next_trial.apply(self.depth);
-                self.rest(REST_INTERVALS);
+                self.rest(if self.next_trial == Direction::Deeper { REST_INTERVALS } else { 0 });
             }
         }
     }
@@ -173,7 +186,7 @@ impl DepthControl {
     fn is_better(&self, direction: Direction, baseline: &Interval, trial: &Interval) -> bool {
         let is_worthwhile = |deep: &Interval, shallow: &Interval| {
             let gains_in_total = self.policy.keeps_total && deep.throughput() >= WORTHWHILE_GAIN * shallow.throughput();
-            gains_in_total || deep.gain_over(shallow) >= WORTHWHILE_GAIN
+            gains_in_total || deep.gain_over(shallow) >= WORTHWHILE_GAIN && !deep.starves_a_user_of(shallow)
         };
         match direction {
             Direction::Shallower => !is_worthwhile(baseline, trial),
@@ -258,6 +271,27 @@ mod tests {
     fn the_many_quick_calls_of_one_user_do_not_hide_what_another_loses() {
         let (_, efficiency) = run(64, 64, Duration::from_millis(10), 500);
         assert!(efficiency > 0.75, "efficiency {efficiency}");
+    }
+
+    #[test]
+    fn a_larger_product_is_no_reason_to_push_a_user_below_a_third() {
+        let interval = |few: u32, many: u32| Interval {
+            elapsed: INTERVAL,
+            calls: few + many,
+            calls_by_user: [(User::ANONYMOUS, few), (User::ROOT, many)].into(),
+            ..Interval::default()
+        };
+        let control = DepthControl::new(GatePolicy {
+            congested: Duration::ZERO,
+            keeps_total: false,
+        });
+        let keeps_deeper = |shallow: Interval, deep: Interval| control.is_better(Direction::Deeper, &shallow, &deep);
+        assert!(!keeps_deeper(interval(500, 500), interval(330, 1_000)));
+        assert!(
+            keeps_deeper(interval(500, 500), interval(500, 1_500)),
+            "the user with few calls loses nothing"
+        );
+        assert!(keeps_deeper(interval(9, 500), interval(5, 1_000)), "its loss is chance");
     }
 
     proptest! {
