@@ -88,9 +88,8 @@ async fn charge_bucket<O: Objects>(state: &ServerState<O>, request: &Request<'_>
         return Ok(());
     };
     input.meter.admit_bucket(bucket, direction_of(request.operation))?;
-    let is_paced = input.meter.limits_bytes();
-    request.is_paced.set(is_paced);
-    input.account.is_paced.set(is_paced && direction_of(request.operation).is_some());
+    request.is_paced.set(input.meter.limits_bytes());
+    input.account.is_paced.set(input.meter.slows_body());
     Ok(())
 }
 

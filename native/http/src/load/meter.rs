@@ -15,6 +15,9 @@ use std::time::Duration;
 /// A transfer is counted whenever it has moved this much, so that a long one shows while it runs.
 const COUNT_EVERY_BYTES: u64 = 256 << 10;
 
+/// Below this limit, a stripe keeps its memory for long even if no other body waits for the limit.
+const LOW_BYTES_PER_SECOND: u64 = 8 << 20;
+
 /// Where the object bytes of a request go.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Direction {
@@ -134,10 +137,19 @@ impl Meter {
         self.request.borrow().limiting(Unit::Bytes).next().is_some()
     }
 
-    /// The refusal of the limit that paces the request's body, if one does.
+    /// Whether a limit will slow the request's body down. A high one that is not reached does not.
+    pub fn slows_body(&self) -> bool {
+        let request = self.request.borrow();
+        let is_slow = |subject: &Subject| {
+            let is_reached = subject.limiter.as_ref().is_some_and(|limiter| limiter.has_debt());
+            is_reached || subject.limit.bytes_per_second < Some(LOW_BYTES_PER_SECOND)
+        };
+        request.direction.is_some() && request.limiting(Unit::Bytes).any(is_slow)
+    }
+
+    /// The refusal of the request's limit of bytes, if it has one.
     pub fn refusal_of_paced(&self) -> Option<Failure> {
         let request = self.request.borrow();
-        request.direction?;
         request.limiting(Unit::Bytes).next().map(|subject| subject.refusal(Unit::Bytes))
     }
 

@@ -112,6 +112,7 @@ pub(super) async fn serve_request<O: Objects>(
     let is_refusal = outcome.as_ref().is_err_and(|failure| failure.code == code::SlowDown);
     // A paced body that gets no memory has waited for others that the same limit slows down.
     if is_refusal
+        && account.is_paced.get()
         && !outcome.as_ref().is_err_and(is_rate_limited)
         && let Some(refusal) = input.meter.refusal_of_paced()
     {
