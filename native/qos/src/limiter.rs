@@ -102,8 +102,8 @@ impl Limiter {
     }
 
     /// The demand since the last call, if there was any.
-    pub fn take_demand(&self, unit: Unit) -> Option<Demand> {
-        self.tokens(unit).take_demand()
+    pub fn take_demand(&self, unit: Unit, now: Instant) -> Option<Demand> {
+        self.tokens(unit).take_demand(now)
     }
 
     fn tokens(&self, unit: Unit) -> MutexGuard<'_, TokenBucket> {

@@ -46,6 +46,8 @@ pub(crate) struct TokenBucket {
     refilled: f64,
     refilled_at: Instant,
     used: u64,
+    /// Tokens that were charged, and have not been reported as used yet.
+    charged: u64,
     is_throttled: bool,
 }
 
@@ -58,6 +60,7 @@ impl TokenBucket {
             refilled: 0.0,
             refilled_at: Instant(0),
             used: 0,
+            charged: 0,
             is_throttled: false,
         }
     }
@@ -101,11 +104,11 @@ impl TokenBucket {
         self.used = self.used.saturating_sub(1);
     }
 
-    /// Takes tokens for work that is done already.
+    /// Takes tokens for work that is done already. Like reserved ones, they count as used only once they are refilled.
     pub fn charge(&mut self, tokens: u64, now: Instant) {
         self.refill(now);
         self.balance -= tokens as f64;
-        self.used += tokens;
+        self.charged += tokens;
     }
 
     /// Takes tokens, and returns the position at which they are due.
@@ -145,7 +148,9 @@ impl TokenBucket {
     }
 
     /// The demand since the last call, if there was any.
-    pub fn take_demand(&mut self) -> Option<Demand> {
+    pub fn take_demand(&mut self, now: Instant) -> Option<Demand> {
+        self.refill(now);
+        self.count_repaid_charges();
         let (used, is_throttled) = (std::mem::take(&mut self.used), std::mem::take(&mut self.is_throttled));
         let limit_per_second = self.limit_per_second?;
         (used > 0 || is_throttled).then_some(Demand {
@@ -153,6 +158,15 @@ impl TokenBucket {
             used,
             is_throttled,
         })
+    }
+
+    /// If a large charge were reported at once, the allocator would forgive most of it, and take its repayment for unused shares.
+    fn count_repaid_charges(&mut self) {
+        let debt = (-self.balance).max(0.0).ceil() as u64;
+        let unpaid = self.charged.min(debt);
+        self.used += self.charged - unpaid;
+        self.charged = unpaid;
+        self.is_throttled |= unpaid > 0;
     }
 
     fn limit(&self) -> f64 {
@@ -236,17 +250,46 @@ mod tests {
         assert_eq!([100_000, 100_200].map(|time| bucket.try_take(at_ms(time))), [false, true]);
     }
 
+    fn demand_at(bucket: &mut TokenBucket, milliseconds: u64) -> Option<(u64, bool)> {
+        let demand = bucket.take_demand(at_ms(milliseconds))?;
+        Some((demand.used, demand.is_throttled))
+    }
+
+    #[test]
+    fn a_charge_is_reported_as_it_is_repaid() {
+        let mut bucket = limited(10, 1.0);
+        bucket.charge(15, at_ms(0));
+        assert_eq!(demand_at(&mut bucket, 0), Some((15, false)));
+        bucket.charge(105, at_ms(0));
+        assert_eq!(
+            [0, 1_000, 9_000, 20_000, 21_000].map(|time| demand_at(&mut bucket, time)),
+            [Some((5, true)), Some((10, true)), Some((80, true)), Some((10, false)), None]
+        );
+    }
+
+    #[test]
+    fn a_charge_and_a_reservation_are_each_reported_once() {
+        let mut bucket = limited(10, 1.0);
+        bucket.reserve(30, at_ms(0));
+        bucket.charge(50, at_ms(0));
+        bucket.settle(30, true);
+        assert_eq!(
+            [1_000, 6_000].map(|time| demand_at(&mut bucket, time)),
+            [Some((30, true)), Some((50, false))]
+        );
+    }
+
     proptest! {
         #[test]
         fn steady_demand_gets_the_share_of_the_limit(limit in 10..500_u64, percent in 10..=100_u32) {
             let share = f64::from(percent) / 100.0;
             let mut bucket = limited(limit, share);
             (0..10_000).for_each(|time| _ = bucket.try_take(at_ms(time)));
-            bucket.take_demand();
+            bucket.take_demand(at_ms(10_000));
             (10_000..40_000).for_each(|time| _ = bucket.try_take(at_ms(time)));
-            let demand = bucket.take_demand().expect("there was demand");
+            let demand = bucket.take_demand(at_ms(40_000)).expect("there was demand");
             prop_assert!(demand.is_throttled && (demand.used as f64 - 30.0 * share * limit as f64).abs() <= 1.5, "{demand:?}");
-            prop_assert_eq!(bucket.take_demand(), None);
+            prop_assert_eq!(bucket.take_demand(at_ms(40_000)), None);
         }
     }
 }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { random, seed } from '../../support/random.ts';
-import { backingOff, inTurn, openLoop, SPREADS } from './loads.ts';
+import { backingOff, inTurn, lookups, openLoop, ROUTES, SPREADS } from './loads.ts';
 import { type Limit, type Load, SimulatedCluster } from './simulated-cluster.ts';
 
 const FEW_REQUESTS: Limit = { resource: 'requests', perSecond: 5 };
@@ -57,6 +57,17 @@ test('one client that sends its bodies to the nodes in turn gets the limit', () 
     for (const bodySeconds of [0.3, 1, 5, 20]) {
       const cluster = clusterOf(members, BYTES);
       assertKeepsLimit(cluster, inTurn(cluster, bodySeconds), `bodies of ${bodySeconds} s`);
+    }
+});
+
+test('batches of lookups keep to the limit, over a time in which each of their nodes repays many', () => {
+  for (const [name, route] of Object.entries(ROUTES))
+    for (const batchSeconds of [0.2, 2, 16]) {
+      const cluster = clusterOf(8);
+      const load = lookups(cluster, batchSeconds, route);
+      const busyNodes = name === 'one node' ? 1 : cluster.nodes.length;
+      cluster.run(10, load);
+      assertNear(cluster.run(Math.max(30, 25 * busyNodes * batchSeconds), load), 1, `batches of ${batchSeconds} s to ${name}`);
     }
 });
 

@@ -50,3 +50,26 @@ export function inTurn(cluster: SimulatedCluster, bodySeconds: number): Load {
     });
   };
 }
+
+/** Picks the node of a request from the numbers of requests that were sent and admitted before it. */
+export type Route = (sent: number, admitted: number) => number;
+
+export const ROUTES: Readonly<Record<'one node' | 'the nodes in turn' | 'the next node once admitted', Route>> = {
+  'one node': () => 0,
+  'the nodes in turn': (sent) => sent,
+  'the next node once admitted': (_, admitted) => admitted,
+};
+
+/** One client that sends batches of lookups with `batchSeconds` of the limit, and backs off like the Python package: for up to 2 s. */
+export function lookups(cluster: SimulatedCluster, batchSeconds: number, route: Route): Load {
+  const { limit, random, nodes } = cluster;
+  let [sent, admitted, refusals, nextMs] = [0, 0, 0, 0];
+  return (nowMs) => {
+    if (nowMs < nextMs) return;
+    const isAdmitted = cluster.node(route(sent, admitted) % nodes.length).request(limit.perSecond * batchSeconds);
+    sent += 1;
+    admitted += isAdmitted ? 1 : 0;
+    refusals = isAdmitted ? 0 : refusals + 1;
+    nextMs = nowMs + (isAdmitted ? 0 : random() * Math.min(2_000, 50 * 2 ** refusals));
+  };
+}

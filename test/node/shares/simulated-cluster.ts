@@ -25,6 +25,8 @@ export class SimulatedNode {
   #share: number | undefined;
   #tokens: number;
   #used = 0;
+  /** Keys of batches that have not been reported as used yet. */
+  #charged = 0;
   #isThrottled = false;
 
   constructor(limit: Limit, view: View, phaseMs: number) {
@@ -34,10 +36,11 @@ export class SimulatedNode {
     this.#tokens = this.#capacity();
   }
 
-  /** Whether the request is admitted. */
-  request(): boolean {
+  /** Whether the request is admitted. The further keys of a batch of lookups are charged, also beyond the tokens that there are. */
+  request(keys = 1): boolean {
     if (this.#tokens >= 1) {
       this.#take(1);
+      this.#charge(keys - 1);
       return true;
     }
     this.#isThrottled = true;
@@ -64,6 +67,7 @@ export class SimulatedNode {
   }
 
   sample(nowMs: number): void {
+    this.#countRepaidCharges();
     const demand = { limitPerSecond: this.#limit.perSecond, used: this.#used, isThrottled: this.#isThrottled };
     this.holdings.record([{ kind: 'user', name: 'user alice', [this.#limit.resource]: demand }], nowMs);
     this.allocator.expire(nowMs);
@@ -78,6 +82,19 @@ export class SimulatedNode {
     this.#tokens -= tokens;
     this.#used += tokens;
     this.granted += tokens;
+  }
+
+  #charge(tokens: number): void {
+    this.#tokens -= tokens;
+    this.#charged += tokens;
+    this.granted += tokens;
+  }
+
+  #countRepaidCharges(): void {
+    const unpaid = Math.min(this.#charged, Math.ceil(Math.max(0, -this.#tokens)));
+    this.#used += this.#charged - unpaid;
+    this.#charged = unpaid;
+    this.#isThrottled ||= unpaid > 0;
   }
 
   #rate(): number {

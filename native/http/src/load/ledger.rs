@@ -73,13 +73,14 @@ impl LoadLedger {
     pub fn take_demands(&self, now: Instant) -> Vec<(SubjectId, RateDemand)> {
         let mut state = self.lock();
         state.limiters.retain(|_, (limiter, used)| {
-            if Arc::strong_count(limiter) > 1 {
+            // The debt of a large batch can outlast the subject that incurred it.
+            if Arc::strong_count(limiter) > 1 || limiter.has_debt() {
                 *used = now;
             }
             now.since(*used) < KEEP_LIMITER
         });
         let demands = state.limiters.iter().filter_map(|(id, (limiter, _))| {
-            let (requests, bytes) = (limiter.take_demand(Unit::Requests), limiter.take_demand(Unit::Bytes));
+            let [requests, bytes] = [Unit::Requests, Unit::Bytes].map(|unit| limiter.take_demand(unit, now));
             requests.or(bytes).map(|_| (id.clone(), RateDemand { requests, bytes }))
         });
         demands.collect()
