@@ -5,10 +5,11 @@ import { makeMasterKey } from '../../node/config/master-keys.ts';
 import { runProgram } from '../cluster/cluster.ts';
 import { fourNodes, waitForDrives } from '../cluster/four-nodes.ts';
 import { NodeProcess } from '../node/engine/node-process.ts';
-import { releaseFolder } from '../provision/previous-release.mjs';
+import { RECENT_RELEASES, releaseFolder } from '../provision/previous-release.mjs';
 import { pythonFolder } from '../provision/python-clients.mjs';
 import { createLoadBucket, loadNode, type NodeLoad } from './balanced-load.ts';
 import type { LinkedLoad } from './linked-load.ts';
+import { assertLimitsAreRefused, assertLimitsHold, createLimitSubjects } from './rate-limits.ts';
 
 /** Options for a node of a release. It must not load the data plane that the environment names for current nodes. */
 export function ofRelease(commit: string): { readonly main: string; readonly under: string[] } {
@@ -33,6 +34,7 @@ export async function upgradeFrom(commit: string, links?: LinkedLoad): Promise<n
   const startLoad = (index: number): NodeLoad => loadNode(envOf(index), `node${index}`, { written, more: links?.step });
   await createLoadBucket(envOf(0));
   await links?.link(envOf(0));
+  const subjects = RECENT_RELEASES.includes(commit) ? await createLimitSubjects(cluster) : undefined;
   await round(0);
   const running = [...cluster.nodes];
   const loads = running.map((_, index) => startLoad(index));
@@ -44,9 +46,11 @@ export async function upgradeFrom(commit: string, links?: LinkedLoad): Promise<n
     loads[index] = startLoad(index);
     for (const each of running) await waitForDrives(each);
     await round(index + 1);
+    if (subjects !== undefined && index + 1 < running.length) await assertLimitsAreRefused(subjects, index + 1);
   }
   // The last round ran while the cluster version rose; this one runs after the migrations.
   await round(cluster.nodes.length + 1);
+  if (subjects !== undefined) await assertLimitsHold(subjects);
   const writes = await Promise.all(loads.map((load) => load.end()));
   await links?.verify(envOf(0));
   return writes.reduce((sum, count) => sum + count);
