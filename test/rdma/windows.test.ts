@@ -4,25 +4,37 @@
  */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { startCluster, type TestCluster } from '../cluster/cluster.ts';
+import { openlake, startCluster, type TestCluster } from '../cluster/cluster.ts';
+import { exportedKeys } from '../cluster/four-nodes.ts';
 import { rawClient } from '../cluster/signed-request.ts';
-import { assertRight, startLoad } from '../cluster/steady-load.ts';
+import { assertRight, bench, startLoad } from '../cluster/steady-load.ts';
+import { scratchFolder } from '../node/scratch-folder.ts';
 import { reservePort } from '../support/ports.ts';
+import { waitForValue } from '../support/wait.ts';
+import { sumOf } from './transfers.ts';
 
 const OBJECTS = 16;
+/** Several stripes, the last of which is partial. */
+const OBJECT_BYTES = 5_000_000;
 
 let cluster: TestCluster;
 
 before(async () => {
-  cluster = await startCluster();
+  const resource = join(scratchFolder('openlake-windows-'), 'cluster.yaml');
+  const minimal = readFileSync(new URL('../../crds/examples/minimal.yaml', import.meta.url), 'utf8');
+  writeFileSync(resource, `${minimal}  service:\n    userMetrics: true\n`);
+  cluster = await startCluster(resource);
   await cluster.waitHealthy();
 });
 after(() => cluster?.[Symbol.asyncDispose]());
 
-/** Stores and reads objects by RDMA before, during and after `event`. They have several stripes, the last of which is partial. */
+/** Stores and reads objects by RDMA before, during and after `event`. */
 async function loadAround(place: string, event: () => Promise<void>): Promise<void> {
-  const words = ['mixed', '--rdma', place, '--size', '5000000', '--concurrency', '4', '--objects', String(OBJECTS), '--count', '60'];
+  const objects = ['--size', String(OBJECT_BYTES), '--objects', String(OBJECTS)];
+  const words = ['mixed', '--rdma', place, ...objects, '--concurrency', '4', '--count', '60'];
   const load = startLoad(cluster, [cluster.env['AWS_ENDPOINT_URL'] ?? ''], [...words, '--verify', '--retries', '0']);
   try {
     await load.oneRun();
@@ -32,6 +44,30 @@ async function loadAround(place: string, event: () => Promise<void>): Promise<vo
     assertRight(await load.end(), OBJECTS);
   }
 }
+
+/** The bytes that all nodes have counted as read and as written. */
+async function transferBytesOf(kind: 'user' | 'bucket', name: string): Promise<number[]> {
+  const { nodes } = await cluster.status();
+  const metrics = await Promise.all(nodes.map(async ({ endpoints }) => (await fetch(`${endpoints.admin}/metrics`)).text()));
+  return ['read', 'write'].map((direction) =>
+    sumOf(metrics.join('\n'), `openlake_${kind}_transfer_bytes_total`, `${kind}="${name}",direction="${direction}"`),
+  );
+}
+
+test('the bytes count once for their user and bucket, also those that other nodes deliver', async () => {
+  const { code, stdout } = await openlake(['user', 'loader', '--create', '--policy', 'AmazonS3FullAccess'], cluster.env);
+  const keys = exportedKeys(`${code} ${stdout}`.trim());
+  const asLoader = { ...cluster, env: { ...cluster.env, AWS_ACCESS_KEY_ID: keys.access_key, AWS_SECRET_ACCESS_KEY: keys.secret_key } };
+  const objects = ['--bucket', 'datasets', '--size', String(OBJECT_BYTES), '--objects', String(OBJECTS), '--count', String(OBJECTS)];
+  const words = ['get', '--rdma', '127.0.0.1', ...objects, '--concurrency', '2', '--verify', '--retries', '0'];
+  assertRight([await bench(asLoader, [cluster.env['AWS_ENDPOINT_URL'] ?? ''], words)], OBJECTS);
+
+  // The final check reads each object once more.
+  const expected = [2 * OBJECTS * OBJECT_BYTES, OBJECTS * OBJECT_BYTES];
+  const isComplete = (counted: readonly number[]): boolean => counted.every((bytes, index) => bytes >= (expected[index] ?? 0));
+  assert.deepEqual(await waitForValue("the user's bytes", () => transferBytesOf('user', 'loader'), isComplete), expected);
+  assert.deepEqual(await waitForValue("the bucket's bytes", () => transferBytesOf('bucket', 'datasets'), isComplete), expected);
+});
 
 test('over TCP, while a node is killed', () => loadAround('127.0.0.1', () => cluster.stopNode('p0-3', 'KILL')));
 
@@ -51,7 +87,7 @@ test('the serving node reports what it transferred, over which provider, and tha
     );
   const requests = (outcome: string): number => value(`openlake_rdma_requests_total{outcome="${outcome}"}`);
   assert.deepEqual([requests('declined'), requests('failed')], [0, 0]);
-  assert.ok(requests('moved') >= 4 * OBJECTS, 'each of at least four runs transferred every object');
+  assert.ok(requests('moved') >= (3 + 4) * OBJECTS, 'the first test transferred every object three times, and at least four runs once');
   const [written, read] = ['write', 'read'].map((direction) => value(`openlake_rdma_transfer_bytes_total{direction="${direction}"}`));
   const others = [...metrics.matchAll(/^openlake_peer_rdma_bytes_total\{.*direction="delivered"\} (\S+)$/gm)];
   const delivered = others.reduce((sum, [, bytes]) => sum + Number(bytes), 0);

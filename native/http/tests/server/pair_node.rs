@@ -3,7 +3,7 @@
 use crate::client::{Answer, Ask, Client};
 use crate::pair_network::Network;
 use crate::world::{World, tables};
-use openlake_http::{Limits, Server, ServerOptions, Sessions};
+use openlake_http::{Limits, LoadLedger, Server, ServerOptions, Sessions};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,16 +16,18 @@ const TOKEN: &str = "01ab23010000000000000000000000ffff0a00000100000000000000000
 pub struct Node {
     pub world: World,
     pub other: Server,
+    pub other_load: Arc<LoadLedger>,
     pub network: Network,
 }
 
 impl Node {
     pub fn new(world: &World, limits: Limits) -> Node {
+        let other_load = Arc::<LoadLedger>::default();
         let options = ServerOptions {
             listen: ([127, 0, 0, 1], 0).into(),
             tables: tables(limits),
             logs: Arc::default(),
-            load: Arc::default(),
+            load: other_load.clone(),
         };
         let other = Server::start_over(&world.runtime, world.memory.clone(), world.control.clone(), options).expect("binds");
         other.open();
@@ -36,6 +38,7 @@ impl Node {
         Node {
             world: world.clone(),
             other,
+            other_load,
             network,
         }
     }

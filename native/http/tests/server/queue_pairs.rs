@@ -7,7 +7,7 @@ use crate::world::{World, tables, with_limits, with_server};
 use futures_util::future::join;
 use openlake_checksum::{Algorithm, Hasher, base64};
 use openlake_fabric::{Direction, NoQueuePair};
-use openlake_http::{AccessLog, Limits, Tables};
+use openlake_http::{AccessLog, Limits, SubjectKind, Tables};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -21,6 +21,18 @@ async fn store(world: &World, bytes: &[u8]) {
 }
 
 const PUT: (&str, &str) = ("x-amz-rdma-op", "PUT");
+
+/// The bytes read and written by the user and in the bucket, once this many transfers have ended.
+async fn attributed_bytes(node: &Node, transfers: u64) -> Vec<(SubjectKind, [u64; 2])> {
+    let ended = || node.other.counters().operations.iter().map(|(_, row)| row[0]).sum::<u64>();
+    node.world.wait_until(|| ended() >= transfers).await;
+    let loads = node.other_load.take_load().into_iter();
+    loads
+        .map(|((kind, _), load, _)| (kind, [load.read_bytes, load.write_bytes]))
+        .collect()
+}
+
+const SUBJECTS: [SubjectKind; 2] = [SubjectKind::User, SubjectKind::Bucket];
 
 #[test]
 fn a_range_goes_into_the_clients_memory_and_the_cookie_comes_last() {
@@ -63,6 +75,7 @@ fn a_range_goes_into_the_clients_memory_and_the_cookie_comes_last() {
         let etag = answer.header("x-amz-rdma-etag").expect("an ETag");
         assert_eq!(answer.header("etag"), Some(&*format!("\"{etag}\"")));
         node.is_idle().await;
+        assert_eq!(attributed_bytes(&node, 1).await, SUBJECTS.map(|kind| (kind, [50_000, 0])));
         let state = node.network.state();
         assert!(state.memory == bytes[5..50_005]);
         assert_eq!(state.marks, [(COOKIE, 50_000)]);
@@ -105,6 +118,10 @@ fn what_the_client_writes_is_stored() {
             let read = world.ask(Ask::new("GET", stored)).await;
             assert!(read.body == bytes, "{target}");
             assert_eq!(read.header("x-amz-meta-colour"), (target != part).then_some("red"));
+            assert_eq!(
+                attributed_bytes(&node, count as u64).await,
+                SUBJECTS.map(|kind| (kind, [0, 50_000]))
+            );
         }
     });
 }
