@@ -3,6 +3,7 @@
  * authenticate and authorize a request. `native/http` (state/signers.rs) reads them.
  *
  *     as-of 17               which change of the identities this follows from
+ *     access-mark 12         since which change only its rate limit has changed; absent: the same as `as-of`
  *     user alice             or `role trainer`
  *     id AIDA2Q7...          what never changes, so that sessions of a role end with it
  *     path /staff/           with the name, this makes the ARN
@@ -19,8 +20,8 @@
  * A record with only `as-of` grants no permissions: that of an inactive key, or of a deleted role.
  */
 import { encodeHeader } from '../policy/statement.ts';
-import type { Line } from '../text/lines.ts';
-import { effectiveLimit, rateLimitLines } from '../text/rate-limit.ts';
+import { type Line, verbatimLines } from '../text/lines.ts';
+import { BYTES_KEYWORD, effectiveLimit, REQUESTS_KEYWORD, rateLimitLines } from '../text/rate-limit.ts';
 import { findById, findNamed, type Holder, type Identities, ownerOfKey, type Policy, type Role, type User } from './identities.ts';
 import { managedPolicies } from './managed-policies.ts';
 
@@ -29,6 +30,8 @@ export type Signer = readonly string[];
 
 export const KEY = 'key.';
 const ROLE = 'role.';
+const MARK = 'access-mark';
+const OUTSIDE_ACCESS = ['as-of', MARK, REQUESTS_KEYWORD, BYTES_KEYWORD];
 
 /** The names of the records of a user or a role. */
 export function recordsOf(entity: User | Role | undefined): readonly string[] {
@@ -85,8 +88,18 @@ export function defaultVersion(policy: Policy | undefined): Policy['versions'][n
   return policy?.versions.find(({ number }) => number === policy.current);
 }
 
-export function signerText(change: number, signer: Signer | undefined): string {
-  return `as-of ${change}\n${signer?.join('') ?? ''}`;
+/** `replaced` is the stored record. Its access mark is kept unless more than the rate limit changes, so that running requests continue. */
+export function signerText(change: number, signer: Signer | undefined, replaced = ''): string {
+  const content = signer?.join('') ?? '';
+  const keepsMark = content !== '' && accessOf(content) === accessOf(replaced);
+  const mark = verbatimLines.value(replaced, MARK) ?? changeOfSigner(replaced);
+  return `as-of ${change}\n${keepsMark ? `${MARK} ${mark}\n` : ''}${content}`;
+}
+
+/** The lines of a record by which requests are authenticated and authorized. */
+function accessOf(text: string): string {
+  const lines = text.split('\n');
+  return lines.filter((line) => !OUTSIDE_ACCESS.some((keyword) => line.startsWith(`${keyword} `))).join('\n');
 }
 
 /** The change from which a stored record was derived. */

@@ -16,6 +16,7 @@ pub(crate) mod quota_check;
 pub(crate) mod quota_ledger;
 pub(crate) mod reads;
 pub(crate) mod record;
+pub(crate) mod renewed_views;
 pub(crate) mod reserved;
 pub(crate) mod revision;
 pub(crate) mod revocation;

@@ -29,7 +29,6 @@ use crate::body::held_memory::HeldMemory;
 use crate::body::memory::BodyKind;
 use crate::bucket::buckets::Buckets;
 use crate::bucket::quota_check::Quotas;
-use crate::bucket::settings_cache::SettingsCache;
 use crate::catalog::Catalog;
 use crate::cluster::node_state::NodeState;
 use crate::cluster::registration::LocalSlot;
@@ -104,7 +103,6 @@ pub struct Store {
     pub(crate) state: Arc<NodeState>,
     /// All slots of this node.
     slots: Rc<[LocalSlot]>,
-    settings_cache: Rc<SettingsCache>,
     pub(crate) quotas: Rc<Quotas>,
 }
 
@@ -145,7 +143,6 @@ impl Store {
         let revisions: Weak<Buckets> = Rc::downgrade(&buckets);
         coordinator.set_buckets(revisions);
         let healing = Healing::new(&coordinator, &state, options.drives);
-        let settings_cache = Rc::default();
         let quotas = Quotas::new(&buckets, state.quotas.clone(), usage::UPLOAD_COUNTERS);
         Store {
             catalog: Rc::new(Catalog {
@@ -154,7 +151,7 @@ impl Store {
                 state: state.clone(),
             }),
             drives: Rc::new(LocalDrives::new(&healing, &state)),
-            lifecycle: Rc::new(Lifecycle::new(&healing, &buckets, &settings_cache)),
+            lifecycle: Rc::new(Lifecycle::new(&healing, &buckets)),
             reconciler: Rc::new(Reconciler {
                 healing,
                 buckets: buckets.clone(),
@@ -162,7 +159,6 @@ impl Store {
                 replaced_uploads: ReplacedUploads::default(),
             }),
             slots: options.slots.into(),
-            settings_cache,
             quotas,
             state,
             coordinator,

@@ -4,7 +4,7 @@ use crate::support::body::TestBody;
 use crate::support::run;
 use crate::support::world::World;
 use bytes::Bytes;
-use openlake_object::{BucketQuery, BucketView, Condition, PutTarget, Signer, Store, StoreError};
+use openlake_object::{BucketQuery, BucketView, Condition, PutTarget, SignerView, Store, StoreError};
 
 /// A node that missed a policy change refuses what was allowed before as soon as it contacts another node.
 #[test]
@@ -68,12 +68,8 @@ fn nothing_happens_for_a_signer_whose_record_changed() {
         );
         let key = Bytes::from_static(b"key");
         let put = async |signer: BucketView| {
-            let record = Signer {
-                id: signer.id,
-                revision: signer.revision,
-            };
             let bucket = BucketView {
-                signer: Some(record),
+                signer: Some(SignerView::new(signer, "")),
                 ..deaf.bucket("photos").await.expect("find")
             };
             let target = PutTarget {
@@ -103,4 +99,65 @@ fn nothing_happens_for_a_signer_whose_record_changed() {
         assert_eq!(one.catalog.delete_bucket(RECORD).await, Ok(true));
         assert!(matches!(put(renewed).await, (Err(_), Err(_))), "the key is gone");
     });
+}
+
+/// A request outlasts new revisions of its signer's record for as long as they keep the access mark, whether or not its node hears of them.
+#[test]
+fn a_request_continues_only_under_the_access_mark_of_its_signer() {
+    const RECORD: &str = ".openlake.key.a";
+    const FIRST: &str = "as-of 1\nuser a\n";
+    const LIMITED: &str = "as-of 2\naccess-mark 1\nuser a\nrequests-per-second 9\n";
+    let histories: [(&[&str], bool); 5] = [
+        (&[LIMITED], true),
+        (&[LIMITED, "as-of 3\naccess-mark 1\nuser a\n"], true),
+        // As release 0.5.0 writes every change.
+        (&[LIMITED, "as-of 3\nuser a\n"], false),
+        (
+            &["as-of 2\nuser b\n", "as-of 3\naccess-mark 2\nuser b\nrequests-per-second 9\n"],
+            false,
+        ),
+        (&[LIMITED, "as-of 3\n", "as-of 4\nuser a\n"], false),
+    ];
+    for ((texts, continues), is_deaf) in histories.into_iter().flat_map(|history| [(history, false), (history, true)]) {
+        run(async move |runtime| {
+            let world = World::new(&runtime, 10, 1, 2, 2);
+            let (one, serving) = (world.store(0), world.store(3));
+            let write = async |text: &'static str| {
+                let written = one
+                    .catalog
+                    .write_bucket_settings(RECORD, "signer", Some(Bytes::from(text)), Condition::None);
+                written.await.expect("write");
+            };
+            for name in ["photos", RECORD] {
+                one.catalog.create_bucket(name).await.expect("create");
+            }
+            write(FIRST).await;
+            let bucket = BucketView {
+                signer: Some(SignerView::new(serving.bucket(RECORD).await.expect("find"), FIRST)),
+                ..serving.bucket("photos").await.expect("find")
+            };
+            let key = Bytes::from_static(b"key");
+            let are_served = async || {
+                let target = PutTarget {
+                    bucket,
+                    key: key.clone(),
+                    condition: Condition::None,
+                };
+                let written = serving.put(target, &mut TestBody::new(b"content", 7, [1; 16])).await;
+                [written.is_ok(), serving.head(bucket, &key, None).await.is_ok()]
+            };
+            if is_deaf {
+                world.deafen(&[3]);
+            }
+            for text in texts {
+                write(text).await;
+                if *text == LIMITED {
+                    assert_eq!(are_served().await, [true; 2], "{texts:?}");
+                }
+            }
+            assert_eq!(are_served().await, [continues; 2], "{texts:?}, deaf: {is_deaf}");
+            assert_eq!(one.catalog.revoke_signer(RECORD, false).await, Ok(true));
+            assert_eq!(are_served().await, [false; 2], "the key is revoked");
+        });
+    }
 }

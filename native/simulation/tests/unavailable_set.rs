@@ -5,7 +5,7 @@ mod moving;
 
 use bytes::Bytes;
 use openlake_io::SimOptions;
-use openlake_object::{BucketQuery, BucketView, Condition, Signer, Store, StoreError};
+use openlake_object::{BucketQuery, BucketView, Condition, SignerView, Store, StoreError};
 use openlake_peer::WriteOff;
 use openlake_simulation::cluster::Cluster;
 use openlake_simulation::history::History;
@@ -67,15 +67,15 @@ fn policy(number: usize) -> Option<String> {
 }
 
 /// Returns the signers of keys that were restricted or deleted since.
-async fn fill(store: Store) -> Vec<Signer> {
+async fn fill(store: Store) -> Vec<SignerView> {
     let mut revoked = Vec::new();
     for number in 0..BUCKETS {
         store.catalog.create_bucket(&name(number)).await.expect("create");
         write(&store, &name(number), Some("replaced")).await.expect("write");
         write(&store, &name(number), policy(number).as_deref()).await.expect("write");
         let key = format!(".openlake.key.{number}");
-        let BucketView { id, revision, .. } = store.catalog.create_bucket(&key).await.expect("create");
-        revoked.push(Signer { id, revision });
+        let record = store.catalog.create_bucket(&key).await.expect("create");
+        revoked.push(SignerView::new(record, ""));
         match number % 2 {
             0 => assert_eq!(store.catalog.delete_bucket(&key).await, Ok(true)),
             _ => write(&store, &key, Some("restricted")).await.expect("write"),
@@ -102,7 +102,7 @@ async fn check_records(store: Store) {
 }
 
 /// How many of 20 keys the sets answer for, to a request of this signer.
-async fn answered(store: &Store, signer: Option<Signer>) -> usize {
+async fn answered(store: &Store, signer: Option<SignerView>) -> usize {
     let bucket = store.bucket(&name(0)).await.expect("the bucket");
     let mut count = 0;
     for key in 0..20 {

@@ -15,8 +15,8 @@ const CONCURRENT_WRITES = 64;
 const placeOf = (name: string): Place => ({ bucket: name, setting: 'signer' });
 
 /** If the policies of a signer exceed the size of a setting, it loses all permissions: keeping the old record would drop a revocation. */
-function storableText(change: number, signer: Signer | undefined): string {
-  const text = signerText(change, signer);
+function storableText(change: number, signer: Signer | undefined, replaced: string | undefined): string {
+  const text = signerText(change, signer, replaced);
   return Buffer.byteLength(text) <= MAX_SETTING_BYTES ? text : signerText(change, undefined);
 }
 
@@ -46,7 +46,7 @@ export class Records {
       let isWritten = false;
       await this.#settings.update(placeOf(name), (text) => {
         isWritten = text === undefined || changeOfSigner(text) < needed;
-        return isWritten ? storableText(change, signer) : undefined;
+        return isWritten ? storableText(change, signer, text) : undefined;
       });
       // The empty record is the revocation. Deleting its bucket only frees space, so the outcome does not matter.
       if (isWritten && signer === undefined && isKey(name)) await unless('any', this.#settings.deleteBucket(name));

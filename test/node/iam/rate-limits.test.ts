@@ -26,7 +26,7 @@ test('the record of each key has the limit, also that of a later key, and after 
   await iam.call('PutUserRateLimit', { ...ALICE, RequestsPerSecond: '100', BytesPerSecond: '1MiB' });
   assert.match(
     recordOf(iam, first),
-    /^as-of \d+\nuser alice\nid \w+\npath \/\nlegacy-name \nrequests-per-second 100\nbytes-per-second 1048576\nsecret /,
+    /^as-of \d+\naccess-mark \d+\nuser alice\nid \w+\npath \/\nlegacy-name \nrequests-per-second 100\nbytes-per-second 1048576\nsecret /,
   );
   const second = await createKey(iam);
   await iam.call('UpdateUser', { ...ALICE, NewUserName: 'bob' });
@@ -34,6 +34,32 @@ test('the record of each key has the limit, also that of a later key, and after 
   await iam.call('DeleteUserRateLimit', { UserName: 'bob' });
   for (const key of [first, second]) assert.deepEqual(ratesOf(iam, key), []);
   assert.deepEqual(await iam.call('GetUserRateLimit', { UserName: 'bob' }), { UserName: 'bob' });
+});
+
+test('a record keeps its access mark only while nothing but its limit changes', async () => {
+  const iam = await withAlice();
+  const key = await createKey(iam);
+  const markOf = (): string | undefined => /^as-of (?:\d+\naccess-mark )?(\d+)\n/.exec(recordOf(iam, key))?.[1];
+  const ofKey = { ...ALICE, AccessKeyId: key.slice('key.'.length) };
+  const policy = { ...ALICE, PolicyArn: 'arn:aws:iam::aws:policy/AmazonS3FullAccess' };
+  const marks = new Set([markOf()]);
+  for (const [action, words] of [
+    ['AttachUserPolicy', policy],
+    ['UpdateAccessKey', { ...ofKey, Status: 'Inactive' }],
+    ['UpdateAccessKey', { ...ofKey, Status: 'Active' }],
+    ['TagUser', { ...ALICE, 'Tags.member.1.Key': 'as-of', 'Tags.member.1.Value': 'requests-per-second 1' }],
+    ['TagUser', { ...ALICE, 'Tags.member.1.Key': 'as-of', 'Tags.member.1.Value': 'requests-per-second 2' }],
+    ['DetachUserPolicy', policy],
+  ] as const) {
+    const mark = markOf();
+    await iam.call('PutUserRateLimit', { ...ALICE, RequestsPerSecond: '5' });
+    await iam.call('DeleteUserRateLimit', ALICE);
+    await iam.call('PutUserRateLimit', { ...ALICE, BytesPerSecond: '1Mi' });
+    assert.equal(markOf(), mark, `before ${action}`);
+    await iam.call(action, words);
+    assert.ok(!marks.has(markOf()), action);
+    marks.add(markOf());
+  }
 });
 
 test('the record of a role has its limit', async () => {

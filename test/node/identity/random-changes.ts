@@ -78,6 +78,7 @@ const changes = {
     const other = { ...place, who: place.whom };
     return isThere(other, 'users') ? place.identities : edit(place, 'users', () => ({ name: `users${place.whom}` }));
   },
+  userLimit: (place: Place) => edit(place, 'users', () => ({ rateLimits: { Administrator: { requestsPerSecond: 1 + place.whom } } })),
   userPolicy: (place: Place) => ownPolicy(place, 'users'),
   groupPolicy: (place: Place) => ownPolicy(place, 'groups'),
   rolePolicy: (place: Place) => ownPolicy(place, 'roles'),
@@ -93,6 +94,7 @@ const names = Object.keys(changes) as (keyof typeof changes)[];
 
 const RIVALS: readonly (readonly Change['what'][])[] = [
   ['newRole', 'dropRole'],
+  ['userLimit', 'userPolicy', 'switchKeys'],
   ['groupPolicy', 'join', 'attach', 'newPolicy'],
   ['userPolicy', 'groupPolicy', 'rolePolicy', 'renameUser', 'newUser'],
 ];

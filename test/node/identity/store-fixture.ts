@@ -24,6 +24,10 @@ export function recordText(buckets: Buckets, name: string): string | undefined {
   return buckets.get(HIDDEN + name)?.settings.get('signer')?.text;
 }
 
+export function withoutMark(text: string): string {
+  return text.replace(/^access-mark \d+\n/m, '');
+}
+
 /** All entities as plain data. */
 export function dump(identities: Identities): unknown {
   return JSON.parse(JSON.stringify(KINDS.map((kind) => [...entitiesOf(identities, kind).byId.values()])));
@@ -50,7 +54,7 @@ export async function maintainAWhile(store: IdentityStore): Promise<void> {
 export function staleRecords(buckets: Buckets, identities: Identities): readonly string[] {
   const stored = [...buckets.keys()].map((name) => name.slice(HIDDEN.length)).filter((name) => /^(key|role)\./.test(name));
   return [...new Set([...stored, ...recordNames(identities)])].filter((name) => {
-    const text = (recordText(buckets, name) ?? signerText(0, undefined)).replace(/as-of \d+/, 'as-of 0');
+    const text = withoutMark(recordText(buckets, name) ?? signerText(0, undefined)).replace(/as-of \d+/, 'as-of 0');
     return text !== signerText(0, signerOf(identities, name));
   });
 }

@@ -1,6 +1,7 @@
 /**
  * Three nodes change and read identities at once, learn of cluster version 3 at different times, and crash anywhere. Calls are linearizable, a
- * change is enforced when its call returns, no record goes back, and the records converge.
+ * change is enforced when its call returns, no record goes back, an access mark outlasts only changes of the rate limit, and the records
+ * converge.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -16,11 +17,24 @@ import { Replica, type Snapshot } from '../../../node/identity/store/replica.ts'
 import { memoryPrimitives } from '../s3/memory-primitives.ts';
 import { anyBursts, anyLife, NodesByTurns } from './nodes-by-turns.ts';
 import { anyChanges, apply, type Change, firstChanges } from './random-changes.ts';
-import { type Buckets, dump, HIDDEN, maintainAWhile, recordNames, recordText, staleRecords, storeOver } from './store-fixture.ts';
+import {
+  type Buckets,
+  dump,
+  HIDDEN,
+  maintainAWhile,
+  recordNames,
+  recordText,
+  staleRecords,
+  storeOver,
+  withoutMark,
+} from './store-fixture.ts';
 
 /** Every edit increments this counter, so it gives the position of a snapshot in the history. */
 const COUNTER = { id: 'counter', name: 'counter', path: '/', createdMs: 0, tags: [], clientIds: [], thumbprints: [] };
 const positionOf = ({ providers }: Identities): number => findById(providers, COUNTER.id)?.createdMs ?? 0;
+
+const markOf = (text: string): number => Number(/^access-mark (\d+)$/m.exec(text)?.[1] ?? changeOfSigner(text));
+const accessOf = (text: string): string => text.replaceAll(/^(as-of|access-mark|requests-per-second) .*\n/gm, '');
 
 function ignoreCrash(error: unknown): void {
   if (!(error instanceof EngineError && error.code === 'ServiceUnavailable')) throw error;
@@ -41,14 +55,16 @@ class World {
   readonly primitives: Primitives = {
     ...this.#memory,
     writeBucketSettings: async (bucket, name, text = '', condition) => {
-      const before = changeOfSigner(recordText(this.buckets, bucket.slice(HIDDEN.length)) ?? '');
+      const replaced = recordText(this.buckets, bucket.slice(HIDDEN.length)) ?? '';
       await this.#memory.writeBucketSettings(bucket, name, text, condition);
       if (name === 'identities') await this.#observeCommit();
       if (name === 'page') this.pageWrites += 1;
       if (name !== 'signer') return;
-      const change = changeOfSigner(text);
+      const [before, change] = [changeOfSigner(replaced), changeOfSigner(text)];
       assert.ok(change >= before, `${bucket} went back from change ${before} to ${change}`);
-      assert.equal(text, signerText(change, signerOf(this.#stateAt(change), bucket.slice(HIDDEN.length))));
+      assert.equal(withoutMark(text), signerText(change, signerOf(this.#stateAt(change), bucket.slice(HIDDEN.length))));
+      const keepsAccess = accessOf(text) !== '' && accessOf(text) === accessOf(replaced);
+      assert.equal(markOf(text), keepsAccess ? markOf(replaced) : change, `the access mark of ${bucket}`);
     },
   };
 
@@ -103,7 +119,7 @@ class World {
     const committed = [...this.#committed.values()].filter((state) => positionOf(state) >= position);
     for (const name of [...recordNames(before), ...recordNames(after)]) {
       if (isDeepStrictEqual(signerOf(before, name), signerOf(after, name))) continue;
-      const text = recordText(this.buckets, name) ?? signerText(0, undefined);
+      const text = withoutMark(recordText(this.buckets, name) ?? signerText(0, undefined));
       const isEnforced = committed.some((state) => text === signerText(changeOfSigner(text), signerOf(state, name)));
       assert.ok(isEnforced, `${name} is stale after its change has returned`);
     }

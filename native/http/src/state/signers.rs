@@ -2,6 +2,8 @@
 //! (`node/identity`). A core reads a record on first use, and again after it changes:
 //!
 //! ```text
+//! as-of 17            the change of the identities that it follows from
+//! access-mark 12      since which change only its rate limit has changed; absent: the same as `as-of`
 //! user alice          or `role NAME`
 //! id AIDA...          never changes; a recreated role has a new one
 //! path /staff/
@@ -23,7 +25,7 @@ use crate::load::subject::Subject;
 use crate::message::short_text::ShortText;
 use crate::objects::Objects;
 use foldhash::HashMap;
-use openlake_object::{BucketView, Signer, StoreError};
+use openlake_object::{BucketView, SignerView, StoreError};
 use openlake_policy::{Policy, Principal, Record};
 use openlake_qos::{RateLimit, User};
 use std::cell::{Cell, OnceCell, RefCell};
@@ -57,8 +59,8 @@ pub(crate) struct KnownSigner {
     pub keys: Keys,
     /// The hour since 1970 in which this core last reported its use.
     reported_hour: Cell<u64>,
-    /// Sent with each request to a drive, so that none is served after the record has changed.
-    pub record: Signer,
+    /// Sent with each request to a drive, so that none is served after the key or its permissions have changed.
+    pub record: SignerView,
     /// The same for all keys and sessions of a user or a role.
     pub user: User,
     pub rate_limit: RateLimit,
@@ -68,7 +70,7 @@ pub(crate) struct KnownSigner {
 
 impl KnownSigner {
     /// `None`: the record names no user or role, or cannot be decoded.
-    fn new(key: &str, record: Signer, text: &str) -> Option<KnownSigner> {
+    fn new(key: &str, view: BucketView, text: &str) -> Option<KnownSigner> {
         let decoded = Record::decode(text).ok()?;
         let tags = decoded.header.windows(2).filter_map(|lines| match lines {
             [("tag", key), ("is", value)] => Some(((*key).to_owned(), (*value).to_owned())),
@@ -93,15 +95,15 @@ impl KnownSigner {
                 secret_key: secret_key.to_owned(),
             })),
             reported_hour: Cell::new(0),
-            record,
+            record: SignerView::new(view, text),
             encoded_policy: decoded.encoded_statements.to_owned(),
             policy: decoded.policy,
         })
     }
-    /// Whether the record is unchanged, according to a quorum read.
+    /// Whether the key and its permissions are unchanged, according to a quorum read.
     pub(crate) async fn is_unchanged<O: Objects>(&self, signers: &KnownSigners, objects: &O) -> Result<bool, StoreError> {
         let now = signers.read(objects, &self.key, true).await.or_else(unknown_if_gone)?;
-        Ok(now.is_some_and(|now| now.record == self.record))
+        Ok(now.is_some_and(|now| self.record.has_access_of(now.record)))
     }
     pub(crate) fn principal(&self) -> Principal<'_> {
         match self.is_role {
@@ -179,22 +181,17 @@ impl KnownSigners {
             return Ok(None);
         }
         let bucket = [PREFIX, key].concat();
-        let text = if newest { objects.signer_text(&bucket, true).await? } else { None };
+        if newest {
+            objects.signer_text(&bucket, true).await?;
+        }
         // Found before the record is read: what is written meanwhile comes with a later revision.
         let view = objects.signer_record(&bucket).await?;
         // Another request may have read it meanwhile.
         if let Some(known) = self.cached([key, ""]).filter(|known| known.view == view) {
             return Ok(known.signer.clone());
         }
-        let text = match text {
-            Some(text) => Some(text),
-            None => objects.signer_text(&bucket, false).await?,
-        };
-        let record = Signer {
-            id: view.id,
-            revision: view.revision,
-        };
-        let signer = text.and_then(|text| KnownSigner::new(key, record, &text)).map(Rc::new);
+        let text = objects.signer_text(&bucket, false).await?;
+        let signer = text.and_then(|text| KnownSigner::new(key, view, &text)).map(Rc::new);
         let mut known = self.0.borrow_mut();
         if known.len() >= MAX_KEYS {
             known.clear();

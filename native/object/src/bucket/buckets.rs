@@ -26,6 +26,9 @@ use std::sync::Arc;
 /// Who waits for the record of which bucket.
 type Reads = RefCell<HashMap<String, Vec<oneshot::Sender<Result<BucketRecord, StoreError>>>>>;
 
+/// By name and then by bucket, so that a lookup needs no owned key; each with the view under which it was read (`settings_cache.rs`).
+type SettingsCache = RefCell<foldhash::HashMap<&'static str, foldhash::HashMap<String, (BucketView, Option<Rc<str>>)>>>;
+
 /// One core's access to buckets. The table is shared by all cores of the node.
 pub(crate) struct Buckets {
     pub coordinator: Rc<Coordinator>,
@@ -33,6 +36,7 @@ pub(crate) struct Buckets {
     pub queued_reads: RefCell<VecDeque<String>>,
     pub table: CoreTable,
     pub reads: Reads,
+    pub settings_cache: SettingsCache,
     /// The records of settings that a task of this core keeps trying to bring into force.
     pub unfinished: RefCell<HashSet<String>>,
     pub fences: Arc<Fences>,
@@ -46,6 +50,7 @@ impl Buckets {
             queued_reads: RefCell::default(),
             table: CoreTable::new(table),
             reads: Reads::default(),
+            settings_cache: SettingsCache::default(),
             unfinished: RefCell::default(),
             fences,
             revocations,

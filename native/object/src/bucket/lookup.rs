@@ -5,8 +5,6 @@ use crate::bucket::reads::read_coalesced;
 use crate::bucket::record::{BucketRecord, BucketState};
 use crate::error::StoreError;
 use crate::set::bucket_view::BucketView;
-use crate::set::coordinator::BucketRevisions;
-use futures_util::future::LocalBoxFuture;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -29,19 +27,6 @@ impl Buckets {
                 view => Ok(view),
             },
         }
-    }
-}
-
-impl BucketRevisions for Buckets {
-    fn renew(self: Rc<Self>, bucket: u64) -> LocalBoxFuture<'static, Result<BucketView, StoreError>> {
-        Box::pin(async move {
-            let Some(name) = self.table.name_of(bucket) else {
-                return Err(StoreError::Unavailable(format!(
-                    "the name of bucket {bucket:016x} is unknown to this node"
-                )));
-            };
-            Ok(live_record(&self, &name).await?.view)
-        })
     }
 }
 

@@ -39,7 +39,7 @@ const PAUSE: Duration = Duration::from_millis(20);
 /// Between tries to finish a change that could not be brought into force.
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 /// The setting of a signer record, which is the only kind of bucket whose id may be replaced.
-const SIGNER: &str = "signer";
+pub(crate) const SIGNER: &str = "signer";
 /// It is copied to the new id before a bucket has that, so the sweep spares it for longer than any request lives.
 const SIGNER_GRACE_MS: u64 = 600_000;
 

@@ -4,7 +4,6 @@
 
 use crate::bucket::buckets::{Buckets, MAX_RACES};
 use crate::bucket::listing::{BucketQuery, list_live};
-use crate::bucket::settings_cache::SettingsCache;
 use crate::cluster::handoff_record::refreshed_routing;
 use crate::error::{Pending, StoreError};
 use crate::heal::healing::{Healing, leads};
@@ -50,7 +49,6 @@ struct Past {
 pub struct Lifecycle {
     healing: Rc<Healing>,
     buckets: Rc<Buckets>,
-    settings_cache: Rc<SettingsCache>,
     statuses: LifecycleStatuses,
     /// By set and bucket.
     past: RefCell<HashMap<(u32, u64), Past>>,
@@ -64,11 +62,10 @@ pub struct Lifecycle {
 type Ruled = (String, BucketView, Rc<str>);
 
 impl Lifecycle {
-    pub(crate) fn new(healing: &Rc<Healing>, buckets: &Rc<Buckets>, settings_cache: &Rc<SettingsCache>) -> Lifecycle {
+    pub(crate) fn new(healing: &Rc<Healing>, buckets: &Rc<Buckets>) -> Lifecycle {
         Lifecycle {
             healing: healing.clone(),
             buckets: buckets.clone(),
-            settings_cache: settings_cache.clone(),
             statuses: LifecycleStatuses::default(),
             past: RefCell::default(),
             unreadable: RefCell::default(),
@@ -194,7 +191,7 @@ impl Lifecycle {
     async fn rules_of(&self, bucket: &str) -> Result<Option<(BucketView, Rc<str>)>, StoreError> {
         for _ in 0..MAX_RACES {
             let view = self.buckets.find(bucket).await?;
-            let text = self.settings_cache.get(&self.buckets, bucket, SETTING).await?;
+            let text = self.buckets.cached_setting(bucket, SETTING).await?;
             // Rules that were changed meanwhile must not pass for those of the later revision.
             if self.buckets.find(bucket).await? == view {
                 return Ok(text.filter(|_| !view.is_read_only()).map(|text| (view, text)));

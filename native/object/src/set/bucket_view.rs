@@ -5,8 +5,10 @@ use crate::metadata::link_mark::LinkMark;
 use crate::metadata::version_id::VersionId;
 pub use openlake_drive::RESERVED_BUCKET;
 use openlake_drive::{Ballot, Key, LINK_MARK, Shows, Space};
+use openlake_io::line_format;
 use openlake_peer::{Fence, Signer};
 use openlake_remote::Mode;
+use std::num::NonZeroU64;
 
 /// Whether a bucket keeps versions of its objects.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -68,7 +70,7 @@ pub struct BucketView {
     pub versioning: Versioning,
     pub access: Access,
     /// The caller, unless it is the root user or anonymous.
-    pub signer: Option<Signer>,
+    pub signer: Option<SignerView>,
     /// Set for a cache bucket. The limits may change, the kind of the bucket never.
     pub cache: Option<CacheLimits>,
     pub link: Option<LinkView>,
@@ -81,6 +83,34 @@ pub enum Access {
     Owner,
     /// They were last changed with this mark; 0: there never were any.
     Marked(u64),
+}
+
+/// The record of a key or a role, as it was when a request was authorized.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SignerView {
+    record: Signer,
+    /// The access mark, which changes with everything but the rate limit. `None`: the record has none, so every new revision counts.
+    mark: Option<NonZeroU64>,
+}
+
+impl SignerView {
+    /// `text` is the setting `signer` of the hidden bucket `record`, and was read after that view was found.
+    pub fn new(record: BucketView, text: &str) -> SignerView {
+        let BucketView { id, revision, .. } = record;
+        let mark = line_format::get(text, "access-mark").or_else(|| line_format::get(text, "as-of"));
+        SignerView {
+            record: Signer { id, revision },
+            mark: mark.and_then(|mark| mark.parse().ok()),
+        }
+    }
+    /// Whether what was authorized under this view is still authorized under a newer one.
+    pub fn has_access_of(self, newer: SignerView) -> bool {
+        let is_same_mark = self.mark.is_some() && self.mark == newer.mark;
+        self.record == newer.record || (self.record.id == newer.record.id && is_same_mark)
+    }
+    pub(crate) fn fence(self) -> Signer {
+        self.record
+    }
 }
 
 impl BucketView {
@@ -101,11 +131,12 @@ impl BucketView {
         let fence = Fence {
             bucket: self.id,
             revision: self.revision,
-            signer: self.signer,
+            signer: self.signer.map(SignerView::fence),
         };
         Terms {
             fence,
             access: self.access,
+            signer_mark: self.signer.and_then(|signer| signer.mark),
             cache: self.cache,
         }
     }
@@ -141,10 +172,15 @@ pub(crate) struct Terms {
     /// Sent with it, so that nodes that know a newer revision can refuse it.
     pub fence: Fence,
     pub access: Access,
+    pub signer_mark: Option<NonZeroU64>,
     pub cache: Option<CacheLimits>,
 }
 
 impl Terms {
+    pub fn signer(self) -> Option<SignerView> {
+        let mark = self.signer_mark;
+        self.fence.signer.map(|record| SignerView { record, mark })
+    }
     /// Whether the request may not have been allowed under a newer view.
     pub fn are_out_of_date(self, newer: BucketView) -> bool {
         self.access != Access::Owner && self.access != newer.access

@@ -59,14 +59,15 @@ impl ClientTerms {
     pub fn have_expired(&self) -> bool {
         self.expired.get()
     }
-    /// Reads the bucket's record again. Returns whether a request for a key of `bucket` that was sent under `old` may be sent again.
+    /// Reads the records of the bucket and the signer again. Returns whether a request for a key of `bucket` that was sent under `old` may be sent again.
     pub(super) async fn renew(&self, coordinator: &Coordinator, destination: &Destination, bucket: u64, old: Fence) -> bool {
         if let Some(terms) = self.terms.get().filter(|terms| terms.fence == old) {
-            if let Some(signer) = old.signer {
-                // The client may have lost the permission, or its access key.
-                match coordinator.renewed_view(signer.id).await {
-                    Ok(record) if record.id == signer.id && record.revision == signer.revision => {}
+            let mut signer = old.signer;
+            if let Some(known) = terms.signer() {
+                match coordinator.renewed_signer(known).await {
+                    Ok(newer) if known.has_access_of(newer) => signer = Some(newer.fence()),
                     Err(error) if error.is_outage() => return false,
+                    // The client may have lost the permission, or its access key.
                     _ => return self.expire(destination),
                 }
             }
@@ -77,8 +78,7 @@ impl ClientTerms {
                 }
                 // The request may no longer be authorized.
                 Ok(view) if view.id == old.bucket && terms.are_out_of_date(view) => return self.expire(destination),
-                Ok(view) if view.id == old.bucket && view.revision != old.revision => {
-                    let signer = old.signer;
+                Ok(view) if view.id == old.bucket && (view.revision != old.revision || signer != old.signer) => {
                     let fence = Fence {
                         signer,
                         ..view.terms().fence

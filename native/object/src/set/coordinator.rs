@@ -5,7 +5,7 @@ use crate::body::wrapping_keys::WrappingKeys;
 use crate::error::StoreError;
 use crate::requester::account::{has_client_gone, is_paced};
 use crate::set::ballots::{Ballots, ballot_boot};
-use crate::set::bucket_view::BucketView;
+use crate::set::bucket_view::{BucketView, SignerView};
 use crate::set::cache_slot::record::CacheRecords;
 use crate::set::client_latency::CoreLatency;
 use crate::set::cluster_version::RecordedVersion;
@@ -39,6 +39,7 @@ use std::time::Duration;
 /// depend on it.
 pub(crate) trait BucketRevisions {
     fn renew(self: Rc<Self>, bucket: u64) -> LocalBoxFuture<'static, Result<BucketView, StoreError>>;
+    fn renew_signer(self: Rc<Self>, known: SignerView) -> LocalBoxFuture<'static, Result<SignerView, StoreError>>;
 }
 
 /// Enough for a few large versions, or some hundred small ones, at the same time.
@@ -168,10 +169,15 @@ impl Coordinator {
     }
     /// A bucket's view according to its current record.
     pub async fn renewed_view(&self, bucket: u64) -> Result<BucketView, StoreError> {
-        match self.buckets.get().and_then(Weak::upgrade) {
-            Some(buckets) => buckets.renew(bucket).await,
-            None => Err(StoreError::Unavailable("the node is shutting down".to_owned())),
-        }
+        self.buckets()?.renew(bucket).await
+    }
+    /// The same for a signer.
+    pub async fn renewed_signer(&self, known: SignerView) -> Result<SignerView, StoreError> {
+        self.buckets()?.renew_signer(known).await
+    }
+    fn buckets(&self) -> Result<Rc<dyn BucketRevisions>, StoreError> {
+        let buckets = self.buckets.get().and_then(Weak::upgrade);
+        buckets.ok_or_else(|| StoreError::Unavailable("the node is shutting down".to_owned()))
     }
     /// The newest protocol version that every node understands. What an older release would misread is written only from its version on.
     pub fn cluster_version(&self) -> u8 {

@@ -18,7 +18,7 @@ impl Store {
             if current {
                 Box::pin(live_record(&self.buckets, bucket)).await?;
             }
-            self.settings_cache.get(&self.buckets, bucket, name).await
+            self.buckets.cached_setting(bucket, name).await
         })
     }
     /// Increases whenever this node learns that a bucket was created or a setting changed. Cached values are valid while it does not.

@@ -35,7 +35,7 @@ impl Store {
     ) -> Pending<'a, Option<NewEncryption>> {
         Box::pin(async move {
             let asked = match asked {
-                AskedEncryption::ByBucket => match self.settings_cache.get(&self.buckets, name, SETTING).await?.as_deref() {
+                AskedEncryption::ByBucket => match self.buckets.cached_setting(name, SETTING).await?.as_deref() {
                     None => return Ok(None),
                     Some(text) => read_setting(text)?,
                 },

@@ -15,7 +15,7 @@ impl Store {
     /// Whether the bucket is set to MD5, and does not merely have it by default.
     pub fn requires_md5<'a>(&'a self, bucket: &'a str) -> Pending<'a, bool> {
         Box::pin(async move {
-            let text = self.settings_cache.get(&self.buckets, bucket, SETTING).await?;
+            let text = self.buckets.cached_setting(bucket, SETTING).await?;
             Ok(text.is_some_and(|text| text.lines().next() == Some(MD5)))
         })
     }
@@ -30,7 +30,7 @@ impl Store {
             if wants_crc64 || !self.buckets.find(bucket).await?.properties().has_md5_etags {
                 return Ok(EtagAlgorithm::Crc64);
             }
-            let text = self.settings_cache.get(&self.buckets, bucket, SETTING).await?;
+            let text = self.buckets.cached_setting(bucket, SETTING).await?;
             // An algorithm of a later release counts as MD5, which every client accepts.
             let is_crc64 = text.is_some_and(|text| text.lines().next() == Some(CRC64));
             Ok(if is_crc64 { EtagAlgorithm::Crc64 } else { EtagAlgorithm::Md5 })

@@ -3,7 +3,7 @@
 use super::{LIMIT, answered, check_records, fill, name, on, separate_sets, write_off};
 use bytes::Bytes;
 use openlake_io::SimOptions;
-use openlake_object::{Condition, PutTarget, RebalanceOptions, RebalanceStatus, Signer, StoreError};
+use openlake_object::{Condition, PutTarget, RebalanceOptions, RebalanceStatus, SignerView, StoreError};
 use openlake_simulation::cluster::Cluster;
 use openlake_simulation::history::History;
 use openlake_simulation::operator::{Operator, PASS, Step};
@@ -19,7 +19,7 @@ const SETTLING: Duration = Duration::from_secs(60);
 struct Scene {
     cluster: Cluster,
     operator: Operator,
-    revoked: Vec<Signer>,
+    revoked: Vec<SignerView>,
     bucket: u64,
 }
 
