@@ -167,7 +167,7 @@ impl Condition {
         }
     }
 
-    /// Whether it was evaluated for an earlier request.
+    /// Whether it is evaluated at another time.
     pub fn is_settled(&self, context: &dyn ConditionContext) -> bool {
         context.is_settled(&self.key)
     }

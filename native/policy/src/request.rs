@@ -44,8 +44,8 @@ pub const LEGACY_NAME: &str = "openlake:legacyname";
 pub trait ConditionContext {
     /// The values of a key, which is in lower case up to its first slash. None if the request does not have the key.
     fn values(&self, key: &str) -> Vec<String>;
-    /// Whether the key was evaluated for an earlier request that this one continues. A condition on it then neither prevents an Allow nor
-    /// triggers a Deny.
+    /// Whether the key is evaluated at another time, such as for an earlier request that this one continues. A condition on it then neither
+    /// prevents an Allow nor triggers a Deny.
     fn is_settled(&self, _key: &str) -> bool {
         false
     }

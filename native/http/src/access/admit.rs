@@ -15,7 +15,6 @@ use crate::request::key_list::Entry;
 use crate::request::route::Operation;
 use crate::state::ServerState;
 use crate::transport::input::Input;
-use openlake_policy::Decision;
 use std::borrow::Borrow;
 use std::rc::Rc;
 
@@ -77,10 +76,8 @@ fn may<'r, const N: usize>(request: &'r Request<'_>, needs: impl FnOnce(&'r str)
     let (Some(bucket), Some(authorization)) = (&request.address.bucket, request.authorization.get()) else {
         return request.caller.is_owner();
     };
-    needs(bucket).iter().any(|need| {
-        let (decision, dependencies) = Evaluator::new(request, authorization).evaluate(need, None);
-        decision == Decision::Allow || dependencies.object_tags
-    })
+    let evaluator = Evaluator::new(request, authorization);
+    needs(bucket).iter().any(|need| evaluator.may_allow(need))
 }
 
 async fn charge_bucket<O: Objects>(state: &ServerState<O>, request: &Request<'_>, input: &Input) -> Result<(), Failure> {

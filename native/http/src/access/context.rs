@@ -38,6 +38,8 @@ pub(crate) struct RequestContext<'q, 'r> {
     scope: &'q Scope<'q>,
     /// The stored version, if it was read.
     object: Option<&'q Metadata>,
+    /// Conditions on the tags of the stored version turn out in the caller's favor.
+    pub assumes_tags: bool,
     pub dependencies: Cell<Dependencies>,
 }
 
@@ -65,6 +67,7 @@ impl<'q, 'r> RequestContext<'q, 'r> {
             authorization,
             scope,
             object,
+            assumes_tags: false,
             dependencies: Cell::new(Dependencies::NONE),
         }
     }
@@ -244,8 +247,11 @@ impl ConditionContext for RequestContext<'_, '_> {
             _ => Vec::new(),
         }
     }
-    /// A multipart upload gets the attributes of its object from its first request.
     fn is_settled(&self, key: &str) -> bool {
+        if self.assumes_tags && key.starts_with(EXISTING_TAG) {
+            return true;
+        }
+        // A multipart upload gets the attributes of its object from its first request.
         *self.scope == Scope::Request
             && describes_new_object(key)
             && self.continues_upload()
@@ -279,7 +285,7 @@ fn describes_new_object(key: &str) -> bool {
 }
 
 /// Reads of an object, and the operations on its tags and its ACL.
-fn reads_existing_tags(action: &str) -> bool {
+pub(crate) fn reads_existing_tags(action: &str) -> bool {
     let rest = action
         .split_once("Object")
         .map(|(_, rest)| rest.strip_prefix("Version").unwrap_or(rest));

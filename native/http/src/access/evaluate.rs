@@ -1,6 +1,6 @@
 //! Evaluates one permission of a request against all policies that apply to its caller.
 
-use crate::access::context::{Dependencies, RequestContext};
+use crate::access::context::{Dependencies, RequestContext, reads_existing_tags};
 use crate::access::needs::{Need, Scope};
 use crate::message::short_text::ShortText;
 use crate::request::Request;
@@ -32,6 +32,12 @@ impl<'q, 'r> Evaluator<'q, 'r> {
         let context = RequestContext::new(self.request, self.authorization, &need.scope, object);
         let decision = self.ask(need.action, need.resource().as_str(), &context, Policies::evaluate);
         (decision, context.dependencies.get())
+    }
+    /// Whether the caller has the permission if every condition on the object's tags turns out in its favor.
+    pub(crate) fn may_allow(&self, need: &Need<'_>) -> bool {
+        let mut context = RequestContext::new(self.request, self.authorization, &need.scope, None);
+        context.assumes_tags = reads_existing_tags(need.action);
+        self.ask(need.action, need.resource().as_str(), &context, Policies::evaluate) == Decision::Allow
     }
     /// Whether the caller has no session policy, or one that allows this.
     pub(crate) fn is_within_session(&self, need: &Need<'_>) -> bool {

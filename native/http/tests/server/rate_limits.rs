@@ -128,6 +128,25 @@ fn batches_are_charged_to_a_bucket_only_if_their_caller_has_a_permission_there()
 }
 
 #[test]
+fn a_condition_on_tags_charges_a_bucket_only_if_some_tags_would_allow_the_caller() {
+    const ROLE: &str = "role ci\nid AROA1\npath /\n\
+                        allow\naction s3:getobject\nresource arn:aws:s3:::bucket/open/*\n\
+                        allow\naction s3:getobject\nresource arn:aws:s3:::bucket/tagged/*\nif StringEquals s3:existingobjecttag/team\nis ci\n\
+                        deny\naction s3:getobject\nresource arn:aws:s3:::bucket/tagged/closed\n";
+    const POLICY: &str = "deny\nwho *\naction s3:getobject\nresource *\nif StringNotEquals s3:existingobjecttag/scan\nis clean\n";
+    for (keys, is_charged) in [("k\n", false), ("tagged/closed\n", false), ("open/k\n", true), ("tagged/k\n", true)] {
+        with_server(async move |world: World| {
+            prepare(&world, &[("signer", ROLE), ("policy", POLICY)]).await;
+            for operation in ["batch", "exists"] {
+                as_role(&world, post(operation, keys)).await;
+            }
+            let loads = loads(&world, 3).await;
+            assert_eq!(loads.iter().any(|(name, _)| name == "bucket"), is_charged, "{keys}");
+        });
+    }
+}
+
+#[test]
 fn requests_are_served_while_the_limit_of_their_bucket_cannot_be_read() {
     with_server(async |world: World| {
         world.memory.0.borrow_mut().unreadable = Some("rate-limit");
