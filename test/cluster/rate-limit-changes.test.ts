@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { type ClientRequest, type IncomingMessage, request } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import { after, test } from 'node:test';
+import { WAIT_TIMEOUT_MS } from '../support/wait.ts';
 import { fourNodes } from './four-nodes.ts';
 import { iamCaller, policyOf, textIn } from './iam-requests.ts';
 import { rawClient, sign } from './signed-request.ts';
@@ -81,6 +82,15 @@ test("transfers outlast setting, changing and removing their user's limit", asyn
     await iam.call('DeleteUserRateLimit', { UserName });
   };
   assert.deepEqual(await outlast(keys, lowerAndRemove), [true, true]);
+});
+
+// Under its first limit, the download would take 13 minutes.
+test('a paced download follows the removal of the limit', { timeout: WAIT_TIMEOUT_MS }, async () => {
+  const [keys, UserName] = [await createUser('dave'), 'dave'];
+  await iam.call('PutUserRateLimit', { UserName, BytesPerSecond: '64Ki' });
+  const download = await responseTo(open(keys, 'GET', '/data/large').end());
+  await iam.call('DeleteUserRateLimit', { UserName });
+  assert.ok(CONTENT.equals(await buffer(download)));
 });
 
 test("transfers of a session outlast setting their role's limit", async () => {

@@ -156,8 +156,8 @@ fn a_request_continues_only_under_the_access_mark_of_its_signer() {
                 }
             }
             assert_eq!(are_served().await, [continues; 2], "{texts:?}, deaf: {is_deaf}");
-            assert_eq!(one.catalog.revoke_signer(RECORD, false).await, Ok(true));
-            assert_eq!(are_served().await, [false; 2], "the key is revoked");
+            assert_eq!(one.catalog.delete_bucket(RECORD).await, Ok(true));
+            assert_eq!(are_served().await, [false; 2], "the key is gone");
         });
     }
 }
