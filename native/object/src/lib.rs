@@ -107,7 +107,7 @@ pub use openlake_peer::{Bearer, DIRECT_SINCE, Protection};
 pub use openlake_remote::{Mode, Target};
 pub use read::rdma::Piece;
 pub use rebalance::status::{RebalanceOptions, RebalanceStatus};
-pub use requester::account::{RequestAccount, current_user, has_client_gone};
+pub use requester::account::{Pacing, RequestAccount, UploadLimits, current_user, has_client_gone};
 pub use requester::{Requester, Stalls, check_requester, on_behalf_of};
 pub use set::bucket_view::{Access, BucketView, CacheLimits, LinkView, RESERVED_BUCKET, SignerView, Versioning};
 pub use set::cluster_version::NEWEST_CLUSTER_VERSION;

@@ -25,8 +25,8 @@ mod writes;
 
 use crate::admission::{Intent, destination_of, operation_on};
 use crate::body::byte_span::ByteSpan;
+use crate::body::flow::BodyKind;
 use crate::body::held_memory::HeldMemory;
-use crate::body::memory::BodyKind;
 use crate::bucket::buckets::Buckets;
 use crate::bucket::quota_check::Quotas;
 use crate::catalog::Catalog;

@@ -45,7 +45,7 @@ impl Scene {
     /// The requests that a user completes on these connections in the measured time.
     async fn requests_of(&self, user: &str, connections: std::ops::Range<usize>, work: Work) -> u32 {
         let runtime = &self.world.runtime;
-        let (account, start) = (RequestAccount::new(|| true), runtime.now().after(WARM_UP));
+        let (account, start) = (RequestAccount::new(|| true, None), runtime.now().after(WARM_UP));
         account.user.set(User::named(user));
         let connection = async |number: usize| {
             let mut completed = 0;

@@ -42,12 +42,18 @@ impl<K: Copy + Ord, T> FairQueue<K, T> {
     }
 
     pub fn push(&mut self, key: K, cost: u64, item: T) {
+        self.push_after(key, cost, item, |_| true);
+    }
+
+    /// Inserts an item after those of its flow that go first. These must be at the front of the flow.
+    pub fn push_after(&mut self, key: K, cost: u64, item: T, goes_first: impl Fn(&T) -> bool) {
         let virtual_time = self.virtual_time;
         self.change(key, |flow| {
             if flow.waiting.is_empty() {
                 flow.served = flow.served.max(virtual_time);
             }
-            flow.waiting.push_back((cost, item));
+            let position = flow.waiting.partition_point(|(_, other)| goes_first(other));
+            flow.waiting.insert(position, (cost, item));
         });
     }
 

@@ -86,7 +86,6 @@ async fn charge_bucket<O: Objects>(state: &ServerState<O>, request: &Request<'_>
     };
     input.meter.admit_bucket(bucket, direction_of(request.operation))?;
     request.is_paced.set(input.meter.limits_bytes());
-    input.account.is_paced.set(input.meter.slows_body());
     Ok(())
 }
 

@@ -4,8 +4,8 @@ use crate::errors::Failure;
 use crate::load::subject::Subject;
 use crate::load::tally::{Load, Tally};
 use futures_util::FutureExt;
-use futures_util::future::LocalBoxFuture;
-use openlake_io::Runtime;
+use openlake_io::{Instant, Runtime};
+use openlake_object::{Pacing, UploadLimits};
 use openlake_qos::{Reservation, Unit};
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -15,8 +15,11 @@ use std::time::Duration;
 /// A transfer is counted whenever it has moved this much, so that a long one shows while it runs.
 const COUNT_EVERY_BYTES: u64 = 256 << 10;
 
-/// Below this limit, a stripe keeps its memory for long even if no other body waits for the limit.
-const LOW_BYTES_PER_SECOND: u64 = 8 << 20;
+/// Bytes are reserved in steps of this size. Each is reported as used when it is due, so the allocator sees a steady rate.
+const RESERVATION_BYTES: u64 = 256 << 10;
+
+/// What an upload reserves as soon as it is admitted, so that those which arrive with it find its backlog: most of a stripe.
+const FIRST_UPLOAD_BYTES: u64 = 1 << 20;
 
 /// Where the object bytes of a request go.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,9 +27,6 @@ pub(crate) enum Direction {
     Read,
     Write,
 }
-
-/// The wait until a limit allows what was noted.
-pub(crate) type Pacing = LocalBoxFuture<'static, ()>;
 
 pub(crate) struct Meter {
     runtime: Runtime,
@@ -44,6 +44,10 @@ struct MeteredRequest {
     direction: Option<Direction>,
     moved_bytes: u64,
     counted_bytes: u64,
+    /// An upload reserves its bytes before they move.
+    reserved_bytes: u64,
+    /// Reservations that the request has not waited for yet.
+    pending: Vec<Reservation>,
     /// The keys of a batch beyond the first.
     further_requests: u64,
     paced: Duration,
@@ -58,6 +62,22 @@ impl MeteredRequest {
     fn limiting(&self, unit: Unit) -> impl Iterator<Item = &Subject> {
         let applies = move |subject: &&Subject| self.is_limited && subject.limiter_of(unit).is_some();
         self.subjects().filter(applies)
+    }
+
+    fn reserve(&mut self, unit: Unit, amount: u64, now: Instant) {
+        let limiters = self.limiting(unit).filter_map(|subject| subject.limiter.as_ref());
+        let reservations: Vec<Reservation> = limiters.map(|limiter| limiter.reserve(unit, amount, now)).collect();
+        self.pending.extend(reservations);
+    }
+
+    /// Reserves the bytes that have moved and `ahead_bytes` more, as far as they are not reserved yet.
+    fn reserve_bytes(&mut self, ahead_bytes: u64, now: Instant) {
+        let end = self.moved_bytes + ahead_bytes;
+        while self.reserved_bytes < end {
+            let step = RESERVATION_BYTES.min(end - self.reserved_bytes);
+            self.reserve(Unit::Bytes, step, now);
+            self.reserved_bytes += step;
+        }
     }
 
     fn take_uncounted_bytes(&mut self) -> Load {
@@ -137,22 +157,6 @@ impl Meter {
         self.request.borrow().limiting(Unit::Bytes).next().is_some()
     }
 
-    /// Whether a limit will slow the request's body down. A high one that is not reached does not.
-    pub fn slows_body(&self) -> bool {
-        let request = self.request.borrow();
-        let is_slow = |subject: &Subject| {
-            let is_reached = subject.limiter.as_ref().is_some_and(|limiter| limiter.has_debt());
-            is_reached || subject.limit.bytes_per_second < Some(LOW_BYTES_PER_SECOND)
-        };
-        request.direction.is_some() && request.limiting(Unit::Bytes).any(is_slow)
-    }
-
-    /// The refusal of the request's limit of bytes, if it has one.
-    pub fn refusal_of_paced(&self) -> Option<Failure> {
-        let request = self.request.borrow();
-        request.limiting(Unit::Bytes).next().map(|subject| subject.refusal(Unit::Bytes))
-    }
-
     /// The limit that may delay the request. `is_batch`: its keys are paced too.
     pub fn pacing_limit(&self, is_batch: bool) -> Option<&'static str> {
         let request = self.request.borrow();
@@ -172,14 +176,22 @@ impl Meter {
             self.tally.add(request.subjects(), load);
         }
         request.moved_bytes += bytes;
-        self.pace(&request, Unit::Bytes, bytes)
+        self.pace(&mut request, |request, now| request.reserve_bytes(0, now))
+    }
+
+    /// Reserves the beginning of an upload. The tokens are returned if the request ends before it waits for them.
+    pub fn announce_upload(&self, length: u64) {
+        let mut request = self.request.borrow_mut();
+        if request.is_limited && request.direction == Some(Direction::Write) {
+            request.reserve_bytes(length.min(FIRST_UPLOAD_BYTES), self.runtime.now());
+        }
     }
 
     /// Notes one more key of a batch whose response can wait.
     pub fn note_key(self: &Rc<Self>) -> Option<Pacing> {
         let mut request = self.request.borrow_mut();
         request.further_requests += 1;
-        self.pace(&request, Unit::Requests, 1)
+        self.pace(&mut request, |request, now| request.reserve(Unit::Requests, 1, now))
     }
 
     /// Notes further keys of a batch that is answered at once. Later requests pay for them.
@@ -191,13 +203,14 @@ impl Meter {
         }
     }
 
-    fn pace(self: &Rc<Self>, request: &MeteredRequest, unit: Unit, amount: u64) -> Option<Pacing> {
+    /// Makes reservations if the request has limits, and returns the wait for all that are not due.
+    fn pace(self: &Rc<Self>, request: &mut MeteredRequest, reserve: impl FnOnce(&mut MeteredRequest, Instant)) -> Option<Pacing> {
         if !request.is_limited {
             return None;
         }
         let began = self.runtime.now();
-        let limiters = request.limiting(unit).filter_map(|subject| subject.limiter.as_ref());
-        let mut pending: Vec<Reservation> = limiters.map(|limiter| limiter.reserve(unit, amount, began)).collect();
+        reserve(request, began);
+        let mut pending = std::mem::take(&mut request.pending);
         pending.retain_mut(|reservation| reservation.delay(began).is_some());
         if pending.is_empty() {
             return None;
@@ -231,5 +244,15 @@ impl Meter {
         if request.user.is_some() {
             self.tally.add(request.subjects(), load);
         }
+    }
+}
+
+impl UploadLimits for Meter {
+    fn prepay(self: Rc<Self>, bytes: u64) -> Option<Pacing> {
+        let mut request = self.request.borrow_mut();
+        if request.direction != Some(Direction::Write) {
+            return None;
+        }
+        self.pace(&mut request, |request, now| request.reserve_bytes(bytes, now))
     }
 }

@@ -50,6 +50,7 @@ impl Request<'_> {
         let length = self.body_length()?.ok_or_else(|| Failure::plain(code::MissingContentLength))?;
         refuse_above(limit, length)?;
         let expected = ExpectedDigests::read(&self.fields, self.payload_hash)?;
+        input.meter.announce_upload(length);
         Ok(Payload::new(
             input,
             Some(length),

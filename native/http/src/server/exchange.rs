@@ -100,7 +100,7 @@ pub(super) async fn serve_request<O: Objects>(
     let writer = (!matches!(head.method, "GET" | "HEAD")).then(|| requester.clone());
     let mut batch = None;
     let account = input.account.clone();
-    let (mut kind, mut outcome) = {
+    let (mut kind, outcome) = {
         let answer = pin!(answer(state, &settings, &head, id, input, excess, &mut batch));
         account.run(on_behalf_of(writer, answer)).await
     };
@@ -110,14 +110,6 @@ pub(super) async fn serve_request<O: Objects>(
     }
     let mut close = excess || !head.keep_alive || state.drain.leaving.get();
     let is_refusal = outcome.as_ref().is_err_and(|failure| failure.code == code::SlowDown);
-    // A paced body that gets no memory has waited for others that the same limit slows down.
-    if is_refusal
-        && account.is_paced.get()
-        && !outcome.as_ref().is_err_and(is_rate_limited)
-        && let Some(refusal) = input.meter.refusal_of_paced()
-    {
-        outcome = Err(refusal);
-    }
     // A rate limit that works is no error of an operation.
     if outcome.as_ref().is_err_and(is_rate_limited) {
         kind = RequestKind::Refused;

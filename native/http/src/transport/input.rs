@@ -119,7 +119,7 @@ impl Input {
             path: DataPath::Http,
             pace: Pace::default(),
             lease: Weak::new(),
-            account: RequestAccount::new(move || watched.is_open()),
+            account: RequestAccount::new(move || watched.is_open(), Some(meter.clone())),
             meter,
             sender: Sender::default(),
             wants_sender: false,
@@ -187,7 +187,6 @@ impl Input {
         (self.body_bytes, self.path) = (0, DataPath::Http);
         self.sender = Sender::default();
         self.account.user.set(User::NODE);
-        self.account.is_paced.set(false);
         self.pace = Pace::new(self.timer.body_timeout.get());
         self.lease = Weak::new();
         self.undecoded = Bytes::new();

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::{Either, pending, select};
 use openlake_io::{Elapsed, Runtime};
-use openlake_object::{MemoryLease, StoreError};
+use openlake_object::{MemoryLease, Pacing, StoreError};
 use std::cell::Cell;
 use std::collections::VecDeque;
 use std::pin::pin;
@@ -54,6 +54,16 @@ impl SendError {
 /// The outcome of a send that had a time limit.
 fn outcome_of<E>(sent: Result<Result<(), E>, Elapsed>) -> Result<(), SendError> {
     sent.map_err(|_| SendError::TimedOut)?.map_err(|_| SendError::Closed)
+}
+
+/// Lets a reader give back its memory. The unsent bytes, except the next few, are returned to it. Returns how many must be read again.
+fn return_unsent<R: ObjectReader>(unsent: &mut Unsent, reader: &mut R) -> u64 {
+    let again = unsent.behind_sample() as u64;
+    if !reader.rest(again) {
+        return 0;
+    }
+    unsent.keep_sample();
+    again
 }
 
 /// The sending side of a connection.
@@ -163,8 +173,11 @@ impl Output {
             {
                 add(&mut unsent, &mut left, piece)?;
             }
-            self.pace(uncharged.saturating_sub(left)).await;
+            let pacing = self.meter.note_bytes(Direction::Read, uncharged.saturating_sub(left));
             uncharged = uncharged.min(left);
+            if let Some(pacing) = pacing {
+                left += self.wait_for_limit(pacing, &mut unsent, &mut reader).await;
+            }
             let is_sent = if left == 0 {
                 self.send_until_stall(&mut unsent).await?
             } else {
@@ -188,6 +201,16 @@ impl Output {
         if let Some(pacing) = self.meter.note_bytes(Direction::Read, bytes) {
             pacing.await;
         }
+    }
+
+    /// Waits for rate limits. A long wait is a pause like that of a client. Returns how many bytes must be read again.
+    async fn wait_for_limit<R: ObjectReader>(&self, mut pacing: Pacing, unsent: &mut Unsent, reader: &mut R) -> u64 {
+        if self.runtime.timeout(STALL, &mut pacing).await.is_ok() {
+            return 0;
+        }
+        let again = return_unsent(unsent, reader);
+        pacing.await;
+        again
     }
 
     /// Sends, and reads the next bytes meanwhile. Returns them, and whether all was sent.
@@ -219,15 +242,9 @@ impl Output {
         outcome.map_err(|_| SendError::Closed)
     }
 
-    /// Waits until a paused client resumes. The unsent bytes, except the next few, are returned to the reader. Returns how many must be
-    /// read again.
+    /// Waits until a paused client resumes. Returns how many bytes must be read again.
     async fn wait_for_client<R: ObjectReader>(&self, unsent: &mut Unsent, reader: &mut R) -> Result<u64, SendError> {
-        let mut again = unsent.behind_sample() as u64;
-        if reader.rest(again) {
-            unsent.keep_sample();
-        } else {
-            again = 0;
-        }
+        let again = return_unsent(unsent, reader);
         self.send_after_pause(unsent, reader.lease()).await?;
         Ok(again)
     }

@@ -1,6 +1,6 @@
 //! Users, roles and temporary credentials: what is reported about them, and their condition keys.
 
-use crate::client::{Answer, Ask, SECRET_KEY, hex};
+use crate::client::{Answer, Ask, Client, SECRET_KEY, hex};
 use crate::world::{World, with_server};
 use openlake_checksum::base64::encode as base64;
 use openlake_checksum::sha256::hmac;
@@ -18,15 +18,20 @@ pub fn set(world: &World, signer: &str, policy: &str) {
     );
 }
 
-/// The response to a request with a session token of this content.
-pub async fn ask_in_session(world: &World, about: &str, ask: Ask) -> Answer {
+/// The bytes of a request with a session token of this content.
+pub fn in_session(client: &Client, about: &str, ask: Ask) -> Vec<u8> {
     let text = format!("{about}key ASIAX\nuntil 9999999999\n");
     let session_key = hmac(SECRET_KEY.as_bytes(), b"openlake session");
     let token = format!("{}.{}", base64(text.as_bytes()), hex(&hmac(&session_key, text.as_bytes())));
     let secret = hex(&hmac(&session_key, b"secret ASIAX"))[..40].to_owned();
-    let mut client = world.client().await;
     let signer = client.signer().of("ASIAX", &secret);
-    client.send(ask.header("x-amz-security-token", &token).bytes(&signer)).await;
+    ask.header("x-amz-security-token", &token).bytes(&signer)
+}
+
+/// The response to it.
+pub async fn ask_in_session(world: &World, about: &str, ask: Ask) -> Answer {
+    let mut client = world.client().await;
+    client.send(in_session(&client, about, ask)).await;
     client.read(false).await
 }
 

@@ -25,6 +25,7 @@ mod forms;
 mod heads;
 mod identities;
 mod memory;
+mod memory_shares;
 mod memory_waits;
 mod objects;
 mod overwritten_parts;

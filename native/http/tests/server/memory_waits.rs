@@ -10,7 +10,7 @@ const SECOND: Duration = Duration::from_secs(1);
 
 /// Takes all memory that large bodies can get, as downloads of many users, who borrow what they may of the reserve.
 async fn exhaust_memory(node: &Node) -> Vec<HeldMemory> {
-    let (account, mut held) = (RequestAccount::new(|| true), Vec::new());
+    let (account, mut held) = (RequestAccount::new(|| true, None), Vec::new());
     loop {
         account.user.set(User::named(&held.len().to_string()));
         match account.run(node.store.hold_memory_briefly(128 << 10)).await {

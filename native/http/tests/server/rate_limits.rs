@@ -159,7 +159,7 @@ fn requests_are_served_while_the_limit_of_their_bucket_cannot_be_read() {
 #[test]
 fn bodies_and_batches_are_paced_and_none_is_taken_for_slow() {
     with_node(100, 4 * MIB, async |node| {
-        let limit = "requests-per-second 10\nbytes-per-second 65536\n";
+        let limit = "requests-per-second 10\nbytes-per-second 131072\n";
         for (name, text) in [("policy", PUBLIC), ("rate-limit", limit)] {
             let written = node
                 .store
@@ -185,7 +185,7 @@ fn bodies_and_batches_are_paced_and_none_is_taken_for_slow() {
         let of_two = |method, body: Vec<u8>| (0..2).map(|key| (method, format!("/bucket/{key}"), body.clone())).collect();
         let batch = |list: String| vec![("POST", "/bucket?batch".to_owned(), list.into_bytes())];
         // Each takes its amount at the limit's rate, less two seconds of burst.
-        assert_eq!(seconds_of(of_two("PUT", vec![7; 2 * MIB])).await, 62);
+        assert_eq!(seconds_of(of_two("PUT", vec![7; 4 * MIB])).await, 62);
         assert_eq!(seconds_of(of_two("GET", Vec::new())).await, 62);
         assert_eq!(seconds_of(batch("0\n".to_owned())).await, 30);
         assert_eq!(seconds_of(batch("missing\n".repeat(105))).await, 8);

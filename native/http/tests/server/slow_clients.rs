@@ -113,8 +113,13 @@ impl Form {
 
 /// Runs a test in simulated time. `body_bytes`: the memory for bodies.
 pub fn with_node(connections: u32, body_bytes: usize, test: impl AsyncFnOnce(Node) + 'static) {
+    with_node_of((2, 2), connections, body_bytes, test);
+}
+
+/// The same with an erasure set of these data and parity shards.
+pub fn with_node_of((data, parity): (u8, u8), connections: u32, body_bytes: usize, test: impl AsyncFnOnce(Node) + 'static) {
     support::run(async move |runtime| {
-        let world = support::world::World::new(&runtime, 1, 1, 2, 2);
+        let world = support::world::World::new(&runtime, 1, 1, data, parity);
         world.body_bytes.set(body_bytes);
         world.deadline.set(5 * SECOND);
         let store = world.store(0);

@@ -1,22 +1,24 @@
 //! One core's memory budget for client bodies.
 //!
-//! Admission control: a body waits until the minimum that it needs is free, and holds that until it ends, so every admitted body can
-//! finish. Only while others wait do the slowest clients lose their memory (`lease.rs`). Memory for read-ahead or healing is taken only if
-//! it is spare. Readers also have a reserve for their spans, so that uploads cannot reduce them to one block for each call.
+//! Admission control: a body waits until the minimum that it needs is free, so every admitted body can go on. Only while others wait do the
+//! slowest clients lose their memory (`lease.rs`). Memory for read-ahead or healing is taken only if it is spare. Readers also have a
+//! reserve for their spans, so that uploads cannot reduce them to one block for each call.
 //!
-//! Bodies wait by user (fair-shares.md, "Memory"). Running ones cannot be preempted, so a user who holds little borrows from that reserve.
-//! A download that resumes after a pause cannot be refused any more, so once it is overdue it may take the reserve too.
+//! Bodies wait by user, and take turns between their stripes (fair-shares.md, "Memory"). Until a turn ends, a user who holds little borrows
+//! from that reserve. A download that resumes after a pause cannot be refused any more, so once it is overdue it may take the reserve too.
 
+mod hold;
 mod readers;
 
-use crate::body::lease::{Client, MemoryLease, MemoryLeases};
-use crate::requester::account::{MemoryWait, current_user, is_paced};
+use crate::body::flow::{BodyKind, Flow};
+use crate::body::lease::{MemoryLease, MemoryLeases};
+use crate::requester::account::{MemoryWait, current_user};
 use futures_channel::oneshot;
 use openlake_io::Runtime;
 use openlake_qos::{FairQueue, User};
 use readers::Readers;
 use std::cell::{Cell, RefCell};
-use std::rc::{Rc, Weak};
+use std::rc::Rc;
 use std::time::Duration;
 
 /// Bodies up to this size do not wait behind larger ones, and part of the memory is kept for them.
@@ -30,7 +32,7 @@ const RESERVED_FOR_NEEDS: usize = 2;
 /// fifth more CPU time.
 const AHEAD_BYTES: usize = 4 << 20;
 
-/// How often a body that waits for memory revokes leases.
+/// After this time, a body that waits for memory makes others yield. It revokes leases at the same interval.
 const MAKE_ROOM_EVERY: Duration = Duration::from_millis(500);
 
 /// Free memory, and the bodies that wait for some.
@@ -47,31 +49,19 @@ pub(crate) struct BodyBudget {
     leases: Rc<MemoryLeases>,
 }
 
-/// The kind of a body.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum BodyKind {
-    /// A response that has begun, and has waited in vain for as long as a new request would.
-    Overdue,
-    /// Any body of up to [`SMALL_BYTES`].
-    Small,
-    Download,
-    Upload,
-    /// A download or upload that a rate limit paces, and that therefore keeps its memory for long.
-    Paced,
+type Queue = FairQueue<Flow, Waiter>;
+
+struct Waiter {
+    admit: oneshot::Sender<Hold>,
+    /// It has run before, so it goes ahead of the new bodies of its flow.
+    is_suspended: bool,
+    /// It has waited for so long that running bodies must yield.
+    is_starving: Rc<Cell<bool>>,
 }
 
-/// The bodies that wait in one FIFO.
-type Flow = (User, BodyKind);
-type Queue = FairQueue<Flow, oneshot::Sender<Hold>>;
-
 fn flow_of(kind: BodyKind, bytes: usize) -> Flow {
-    let kind = match kind {
-        BodyKind::Overdue => kind,
-        _ if bytes <= SMALL_BYTES => BodyKind::Small,
-        _ if is_paced() => BodyKind::Paced,
-        _ => kind,
-    };
-    (current_user(), kind)
+    let is_small = bytes <= SMALL_BYTES && kind != BodyKind::Overdue;
+    (current_user(), if is_small { BodyKind::Small } else { kind })
 }
 
 /// Memory taken. Dropping it gives it back.
@@ -81,6 +71,8 @@ pub(crate) struct Hold {
     usage: Usage,
     /// The part of it that is from the readers' reserve.
     borrowed: usize,
+    /// What it has given back while its body is suspended.
+    given_back: usize,
     lease: Option<Rc<MemoryLease>>,
 }
 
@@ -89,6 +81,8 @@ enum Usage {
     /// Spare memory, or the need of a small body.
     Other,
     Need(Flow),
+    /// What a suspended body keeps. It does not count for its flow, or a flow of suspended bodies alone could be beyond its share.
+    Suspended(Flow),
     Span(User),
     SpanAhead(User),
 }
@@ -179,20 +173,35 @@ impl BodyBudget {
     }
     /// Takes what a body needs to make progress, if it is free.
     pub fn try_admit(self: &Rc<BodyBudget>, kind: BodyKind, bytes: usize) -> Option<Hold> {
-        if bytes <= SMALL_BYTES && kind != BodyKind::Overdue {
-            return self.take_leaving(bytes.min(self.bytes / 2), 0);
-        }
-        let (flow, mut waiting) = (flow_of(kind, bytes), self.waiting.borrow_mut());
+        let flow = flow_of(kind, bytes);
+        let mut waiting = self.waiting.borrow_mut();
         let hold = self.take_need(flow, bytes, &waiting, waiting.is_empty())?;
         Some(hold.owned_by(flow, &mut waiting))
     }
     /// The same, but waits for it. A caller that waits must hold no memory that others wait for.
     pub async fn admit(self: &Rc<BodyBudget>, runtime: &Runtime, kind: BodyKind, bytes: usize, timeout: Duration) -> Option<Hold> {
-        if let Some(hold) = self.try_admit(kind, bytes) {
-            return Some(hold);
+        match self.try_admit(kind, bytes) {
+            Some(hold) => Some(hold),
+            None => self.wait(runtime, flow_of(kind, bytes), bytes, false, timeout).await,
         }
+    }
+    async fn wait(
+        self: &Rc<BodyBudget>,
+        runtime: &Runtime,
+        flow: Flow,
+        bytes: usize,
+        is_suspended: bool,
+        timeout: Duration,
+    ) -> Option<Hold> {
         let (admit, mut hold) = oneshot::channel();
-        self.waiting.borrow_mut().push(flow_of(kind, bytes), bytes as u64, admit);
+        let is_starving = Rc::new(Cell::new(false));
+        let waiter = Waiter {
+            admit,
+            is_suspended,
+            is_starving: is_starving.clone(),
+        };
+        let goes_first = |other: &Waiter| other.is_suspended || !is_suspended;
+        self.waiting.borrow_mut().push_after(flow, bytes as u64, waiter, goes_first);
         self.look();
         let (_look, _wait) = (LookAgain(self), MemoryWait::begin(runtime));
         let began = runtime.now();
@@ -201,9 +210,33 @@ impl BodyBudget {
             match runtime.timeout(left.min(MAKE_ROOM_EVERY), &mut hold).await {
                 Ok(hold) => return hold.ok(),
                 Err(_) if left <= MAKE_ROOM_EVERY => return None,
-                Err(_) => self.leases.make_room(runtime.now(), bytes.min(self.bytes / 2)),
+                Err(_) => is_starving.set(true),
+            }
+            let needed = bytes.min(self.bytes / 2);
+            self.leases.make_room(runtime.now(), needed);
+            let is_about_to_fail = left <= 3 * MAKE_ROOM_EVERY;
+            if is_about_to_fail && !is_suspended {
+                self.evict_for(flow, needed);
             }
         }
+    }
+    /// The last resort of a user who holds nothing, when no upload reaches the end of a stripe in time. One request fails in any case, so
+    /// it is an upload of the flow that holds most.
+    fn evict_for(&self, flow: Flow, bytes: usize) {
+        let holdings = self.waiting.borrow();
+        if flow.0 != User::NODE && holdings.held(flow) == 0 {
+            self.leases.evict(bytes, |owner| holdings.held(owner) as usize);
+        }
+    }
+    /// Whether a running body should yield to one that starves. It takes turns with suspended bodies of flows that hold no more than its
+    /// own. A new body could be refused instead, so it gets the memory only if that makes the shares more equal.
+    fn is_wanted(&self, flow: Flow, bytes: usize) -> bool {
+        let waiting = self.waiting.borrow();
+        let mut starving = waiting.heads().filter(|(_, _, waiter)| waiter.is_starving.get());
+        starving.any(|(other, _, waiter)| match waiter.is_suspended {
+            true => waiting.held(other) <= waiting.held(flow),
+            false => waiting.held(other) + (bytes as u64) < waiting.held(flow),
+        })
     }
 
     /// `is_next`: no large body is ahead of it. A body that needs more than half of all memory counts as needing half,
@@ -223,8 +256,7 @@ impl BodyBudget {
     /// request would wait for them.
     fn must_leave_room(&self, flow: Flow, bytes: usize, holdings: &Queue) -> bool {
         let (held, common) = (holdings.held(flow) as usize, self.bytes - self.bytes / RESERVED_FOR_SMALL);
-        let has_rivals = holdings.holders() > 1 || flow.1 == BodyKind::Paced;
-        held > 0 && has_rivals && held + bytes > common / (holdings.holders() + 1)
+        held > 0 && holdings.holders() > 1 && held + bytes > common / (holdings.holders() + 1)
     }
     /// One flow may borrow half of the readers' reserve, and so may all uploads together. A quarter stays for spans and overdue
     /// downloads.
@@ -232,7 +264,7 @@ impl BodyBudget {
         let half = self.span_reserve() / 2;
         let limit = if kind == BodyKind::Upload { half } else { half + half / 2 };
         let holds_little = user != User::NODE && (held == 0 || held + bytes <= half);
-        if !holds_little || kind == BodyKind::Paced || self.borrowed.get() + bytes > limit {
+        if !holds_little || self.borrowed.get() + bytes > limit {
             return None;
         }
         let mut hold = self.take_leaving(bytes, self.kept_for_small())?;
@@ -243,14 +275,7 @@ impl BodyBudget {
     fn take_leaving(self: &Rc<BodyBudget>, bytes: usize, reserved: usize) -> Option<Hold> {
         let left = self.left.get().checked_sub(bytes).filter(|left| *left >= reserved)?;
         self.left.set(left);
-        let budget = self.clone();
-        Some(Hold {
-            budget,
-            bytes,
-            usage: Usage::Other,
-            borrowed: 0,
-            lease: None,
-        })
+        Some(Hold::new(self, bytes))
     }
     /// Admits waiting bodies that there is memory for.
     fn look(self: &Rc<BodyBudget>) {
@@ -263,14 +288,14 @@ impl BodyBudget {
             };
             let (hold, waiter) = (hold.owned_by(flow, &mut waiting), waiting.serve(flow));
             drop(waiting);
-            drop(waiter.map(|waiter| waiter.send(hold)));
+            drop(waiter.map(|waiter| waiter.admit.send(hold)));
         }
     }
     /// The first flow whose next body gets memory, or has given up and gets none. Small bodies and borrowers pass a large one that waits.
     fn next_to_leave(self: &Rc<BodyBudget>, waiting: &Queue) -> Option<(Flow, Option<Hold>)> {
         let mut is_next = true;
         for (flow, bytes, waiter) in waiting.heads() {
-            if waiter.is_canceled() {
+            if waiter.admit.is_canceled() {
                 return Some((flow, None));
             }
             if let Some(hold) = self.take_need(flow, bytes as usize, waiting, is_next) {
@@ -279,74 +304,6 @@ impl BodyBudget {
             is_next &= flow.1 == BodyKind::Small;
         }
         None
-    }
-}
-
-impl Hold {
-    /// Counts the need of a large body for its flow.
-    fn owned_by(mut self, flow: Flow, holdings: &mut Queue) -> Hold {
-        if flow.1 != BodyKind::Small {
-            self.usage = Usage::Need(flow);
-            holdings.hold(flow, self.bytes as u64);
-        }
-        self
-    }
-
-    /// Leases the memory to a client, who may have to give it back early. The result is void once the memory is given back.
-    pub fn lease_to(&mut self, client: Client) -> Weak<MemoryLease> {
-        let lease = MemoryLease::new(&self.budget.leases, self.bytes, client);
-        let result = Rc::downgrade(&lease);
-        self.lease = Some(lease);
-        result
-    }
-
-    /// Releases all but `bytes`, and ends the lease.
-    pub fn shrink_to(&mut self, bytes: usize) {
-        let given_back = self.bytes.saturating_sub(bytes);
-        let repaid = self.borrowed.min(given_back);
-        self.bytes -= given_back;
-        self.borrowed -= repaid;
-        drop(Hold {
-            budget: self.budget.clone(),
-            bytes: given_back,
-            usage: self.usage,
-            borrowed: repaid,
-            lease: self.lease.take(),
-        });
-    }
-    /// Adds the memory of another need to this one.
-    pub fn join(&mut self, mut other: Hold) {
-        let bytes = std::mem::take(&mut other.bytes);
-        self.bytes += bytes;
-        self.borrowed += std::mem::take(&mut other.borrowed);
-        let mut holdings = self.budget.waiting.borrow_mut();
-        if let Usage::Need(flow) = std::mem::replace(&mut other.usage, Usage::Other) {
-            holdings.release(flow, bytes as u64);
-        }
-        if let Usage::Need(flow) = self.usage {
-            holdings.hold(flow, bytes as u64);
-        }
-        drop(holdings);
-    }
-}
-
-impl Drop for Hold {
-    fn drop(&mut self) {
-        let budget = &self.budget;
-        match self.usage {
-            Usage::Other => {}
-            Usage::Need(flow) => budget.waiting.borrow_mut().release(flow, self.bytes as u64),
-            Usage::Span(user) => budget.readers.borrow_mut().remove_span(user, self.bytes),
-            Usage::SpanAhead(user) => {
-                budget.readers.borrow_mut().remove_span(user, self.bytes);
-                budget.ahead.update(|ahead| ahead - self.bytes);
-            }
-        }
-        budget.borrowed.update(|borrowed| borrowed - self.borrowed);
-        budget.left.update(|left| left + self.bytes);
-        if !budget.waiting.borrow().is_empty() {
-            budget.look();
-        }
     }
 }
 

@@ -1,6 +1,6 @@
 //! Reads and lists records of the reserved bucket in their home sets. `copies/read.rs` also does so while one of these is unavailable.
 
-use crate::body::memory::BodyKind;
+use crate::body::flow::BodyKind;
 use crate::body::stripe::{INLINE_BYTES, geometry_of};
 use crate::error::StoreError;
 use crate::list::page::{Listing, list_heads};

@@ -87,6 +87,11 @@ impl PartReader {
         if self.failed || (is_last && self.current.as_ref().is_none_or(PayloadReader::is_at_end)) {
             return false;
         }
+        self.ahead = None;
+        if unsent <= self.taken && self.current.as_mut().is_some_and(|current| current.rest(unsent)) {
+            self.taken -= unsent;
+            return true;
+        }
         let mut back = unsent;
         while back > self.taken && self.index > 0 {
             back -= self.taken;
@@ -94,7 +99,7 @@ impl PartReader {
             self.taken = self.ranges[self.index].length;
         }
         self.taken -= back;
-        (self.current, self.ahead) = (None, None);
+        self.current = None;
         true
     }
     /// The next bytes; `None` at the end or after an error.

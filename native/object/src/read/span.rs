@@ -66,12 +66,17 @@ impl Version {
         }
     }
 
+    /// A wide set spreads its small reads over the parity drives. But reconstructing every stripe of a long read would cost a tenth more,
+    /// and a single block many times more.
+    pub(super) fn holders_to_ask(&self) -> SlotMask {
+        let is_wide = self.head.coding.data > MAX_DATA_SHARDS;
+        self.holders | if is_wide { self.unheard } else { 0 }
+    }
+
     /// Asks the slots in `wanted`. If one is unavailable, late or not a holder, asks as many others as reconstruction needs.
     fn ask_for_span(&self, span: &mut Span, wanted: SlotMask, needed: usize) {
         let slots = self.geometry.slots() as u8;
-        // A wide set spreads its small reads over the parity drives, but reconstructing every stripe of a long one would cost a tenth more.
-        let is_wide = self.head.coding.data > MAX_DATA_SHARDS;
-        let holders = self.holders | if is_wide { self.unheard } else { 0 };
+        let holders = self.holders_to_ask();
         for slot in (0..slots).filter(|slot| wanted & holders & bit(*slot) != 0) {
             if (span.have | span.asked) & bit(slot) == 0 && !self.operation.avoids(slot) {
                 self.send_for_span(span, slot);

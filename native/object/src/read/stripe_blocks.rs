@@ -133,7 +133,9 @@ impl Version {
         let has = |stripe: &Stripe, slot: u8| stripe.have.get(usize::from(slot)).is_some_and(Option::is_some);
         let replicated = self.head.coding.replicated;
         if !hedged && !replicated {
-            for slot in (0..slots).filter(|slot| wanted & self.holders & bit(*slot) != 0) {
+            let is_single_block = wanted.is_power_of_two() && stripe.asked == 0;
+            let holders = if is_single_block { self.holders_to_ask() } else { self.holders };
+            for slot in (0..slots).filter(|slot| wanted & holders & bit(*slot) != 0) {
                 if !has(stripe, slot) && stripe.asked & bit(slot) == 0 && !self.operation.avoids(slot) {
                     self.send(stripe, slot);
                 }

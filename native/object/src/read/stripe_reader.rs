@@ -44,6 +44,8 @@ pub(crate) struct StripeReader {
     end: u64,
     /// Offset of the next byte that the caller gets.
     taken: u64,
+    /// Where it last dropped what it had read ahead.
+    rested_at: Option<u64>,
     ready: VecDeque<Bytes>,
     /// Each with its memory beyond what the reader needs anyway.
     ahead: VecDeque<(oneshot::Receiver<Pieces>, Option<Hold>)>,
@@ -72,6 +74,7 @@ impl StripeReader {
             position: first,
             end,
             taken: first,
+            rested_at: None,
             ready: VecDeque::new(),
             ahead: VecDeque::new(),
             held: None,
@@ -100,11 +103,10 @@ impl StripeReader {
                 return Ok(reader);
             }
         }
-        let is_inline = version.geometry.shard_length(0) <= INLINE_BYTES as u64;
         let stripe = version.geometry.stripe();
         let mut reader = StripeReader::new(version, first, length);
         let span = match brought {
-            _ if is_inline => reader.peek(INLINE_SPAN_BYTES / stripe, 0).map(|length| (length, None)),
+            _ if reader.is_inline() => reader.peek(INLINE_SPAN_BYTES / stripe, 0).map(|length| (length, None)),
             Some(hold) => reader.peek(hold.bytes as u64 / stripe, 0).map(|length| (length, Some(hold))),
             None => reader.next_span(),
         };
@@ -244,7 +246,12 @@ impl StripeReader {
         }
         let (budget, stripe) = (&self.version.operation.coordinator.body_budget, self.version.geometry.stripe());
         let join = || Reader::join(budget, self.version.operation.user());
-        let share = self.reader.get_or_insert_with(join).share_bytes() as u64;
+        // After a pause, read-ahead grows with what the client takes, so that the next pause drops little.
+        let window = self.rested_at.map_or(u64::MAX, |position| self.taken - position);
+        if window < stripe {
+            return (self.ahead.is_empty() && self.ready.is_empty()).then(|| (self.next_block_length(), None));
+        }
+        let share = window.min(self.reader.get_or_insert_with(join).share_bytes() as u64);
         let stripes = (MIN_SPAN_BYTES / stripe).max(SPAN_STRIPES).min(share / stripe);
         let length = self.peek(stripes, u64::from(share / stripe > stripes))?;
         if self.ahead.is_empty() && self.ready.is_empty() {
@@ -267,17 +274,23 @@ impl StripeReader {
 
     /// The read that the caller waits for shrinks to the memory that is free. The block to be sent next needs none.
     fn awaited_span(&self, stripes: u64, length: u64) -> Option<(u64, Option<Hold>)> {
-        let (budget, stripe) = (&self.coordinator().body_budget, self.version.geometry.stripe());
+        let budget = &self.coordinator().body_budget;
         let lengths = [Some(length), self.peek(stripes / 2, 0), self.peek(1, 0)].into_iter().flatten();
         let user = self.version.operation.user();
         let mut spans = lengths.filter_map(|length| Some((length, Some(budget.take_span(user, length as usize)?))));
-        spans.next().or_else(|| {
-            let (first, block) = (
-                self.position % stripe,
-                self.version.geometry.block_span(self.position / stripe).max(1),
-            );
-            Some(((block - first % block).min(stripe - first).min(self.end - self.position), None))
-        })
+        spans.next().or_else(|| Some((self.next_block_length(), None)))
+    }
+
+    /// The rest of the block at the next position.
+    fn next_block_length(&self) -> u64 {
+        let stripe = self.version.geometry.stripe();
+        let block = self.version.geometry.block_span(self.position / stripe).max(1);
+        let first = self.position % stripe;
+        (block - first % block).min(stripe - first).min(self.end - self.position)
+    }
+
+    fn is_inline(&self) -> bool {
+        self.version.geometry.shard_length(0) <= INLINE_BYTES as u64
     }
 
     /// The length of a read of some stripes, at least one. It takes up to `extra` more if they are the last, which saves a call.
@@ -300,13 +313,13 @@ impl StripeReader {
     }
 
     /// Drops what was read ahead, as the client takes nothing at present. The last `unsent` bytes that the caller got are read again too.
-    /// False: what was read to the end stays, as the version may be gone by then.
+    /// False: it has failed, or its bytes came with the version's head.
     pub fn rest(&mut self, unsent: u64) -> bool {
-        if self.position >= self.end || self.failed {
+        if self.failed || self.is_inline() && self.is_at_end() {
             return false;
         }
         self.taken -= unsent;
-        self.position = self.taken;
+        (self.position, self.rested_at) = (self.taken, Some(self.taken));
         self.ready.clear();
         self.ahead.clear();
         (self.held, self.held_before, self.reader) = (None, None, None);

@@ -1,7 +1,7 @@
 //! One pass over a range: copies each leaving key that its target lacks, or holds in another version or on too few drives
 //! (rebalancing.md, "Moving a range").
 
-use crate::body::memory::BodyKind;
+use crate::body::flow::BodyKind;
 use crate::error::StoreError;
 use crate::list::set_cursor::after;
 use crate::pacing::pace::MAX_AT_ONCE;

@@ -1,6 +1,6 @@
 //! Copies under a seal: their memory, and the bytes that they leave staged when the seal times out.
 
-use crate::body::memory::BodyKind;
+use crate::body::flow::BodyKind;
 use crate::read::version::{Located, ReadError};
 use crate::set::operation::Operation;
 use crate::write::duplicates::Candidates;

@@ -3,6 +3,7 @@
 //! The account belongs to the task, not to an argument or a result, so that no path can lose the user or a wait: not an error, a restart or
 //! a dropped future. Tasks that it spawns have none.
 
+use futures_util::future::LocalBoxFuture;
 use openlake_io::{Instant, Runtime};
 use openlake_qos::User;
 use std::cell::{Cell, RefCell};
@@ -19,12 +20,20 @@ thread_local! {
     static CURRENT: RefCell<Option<Rc<RequestAccount>>> = const { RefCell::new(None) };
 }
 
+/// The wait until rate limits allow some bytes or keys.
+pub type Pacing = LocalBoxFuture<'static, ()>;
+
+/// The rate limits of a connection's current request.
+pub trait UploadLimits {
+    /// Pays for the next `bytes` of an upload in advance, so that receiving them waits for no limit. `None`: they are allowed already.
+    fn prepay(self: Rc<Self>, bytes: u64) -> Option<Pacing>;
+}
+
 /// The account of a connection's current request.
 pub struct RequestAccount {
     /// It is set once the signature is verified.
     pub user: Cell<User>,
-    /// Whether a rate limit paces its body.
-    pub is_paced: Cell<bool>,
+    limits: Option<Rc<dyn UploadLimits>>,
     is_connected: Box<dyn Fn() -> bool>,
     /// Waits for memory that overlap, as those of a batch do, count once.
     memory_waits: Cell<u32>,
@@ -33,10 +42,10 @@ pub struct RequestAccount {
 }
 
 impl RequestAccount {
-    pub fn new(is_connected: impl Fn() -> bool + 'static) -> Rc<RequestAccount> {
+    pub fn new(is_connected: impl Fn() -> bool + 'static, limits: Option<Rc<dyn UploadLimits>>) -> Rc<RequestAccount> {
         Rc::new(RequestAccount {
             user: Cell::new(User::NODE),
-            is_paced: Cell::new(false),
+            limits,
             is_connected: Box::new(is_connected),
             memory_waits: Cell::new(0),
             waiting_since: Cell::default(),
@@ -63,9 +72,9 @@ pub fn current_user() -> User {
     CURRENT.with_borrow(|account| account.as_ref().map_or(User::NODE, |account| account.user.get()))
 }
 
-/// Whether a rate limit paces the body of the calling task.
-pub(crate) fn is_paced() -> bool {
-    CURRENT.with_borrow(|account| account.as_ref().is_some_and(|account| account.is_paced.get()))
+/// [`UploadLimits::prepay`] for the request of the calling task.
+pub(crate) fn prepay_upload(bytes: u64) -> Option<Pacing> {
+    CURRENT.with_borrow(|account| account.as_ref()?.limits.clone())?.prepay(bytes)
 }
 
 /// Whether the client of the calling task has gone while its request waited in a queue for this long.

@@ -1,9 +1,10 @@
 //! One core's coordinator: what every operation on any key needs.
 
-use crate::body::memory::{BodyBudget, BodyKind, Hold};
+use crate::body::flow::BodyKind;
+use crate::body::memory::{BodyBudget, Hold};
 use crate::body::wrapping_keys::WrappingKeys;
 use crate::error::StoreError;
-use crate::requester::account::{has_client_gone, is_paced};
+use crate::requester::account::has_client_gone;
 use crate::set::ballots::{Ballots, ballot_boot};
 use crate::set::bucket_view::{BucketView, SignerView};
 use crate::set::cache_slot::record::CacheRecords;
@@ -44,8 +45,6 @@ pub(crate) trait BucketRevisions {
 
 /// Enough for a few large versions, or some hundred small ones, at the same time.
 const PRESERVE_BYTES: usize = 32 << 20;
-/// A paced body waits for its user's other bodies, which are slow on purpose. Clients wait a minute for a response.
-const PACED_MEMORY_TIMEOUT: Duration = Duration::from_secs(45);
 
 /// What a coordinator is, and may use.
 pub(crate) struct CoordinatorOptions {
@@ -212,11 +211,10 @@ impl Coordinator {
     pub fn note_served(&self, began: Instant) {
         self.client_latency.record(self.runtime.now().since(began));
     }
-    /// Waits for the memory that a client's body needs to make progress. It is kept until the body's end.
+    /// Waits for the memory that a client's body needs to make progress.
     pub async fn admit(&self, kind: BodyKind, bytes: u64) -> Result<Hold, StoreError> {
         let (bytes, began) = (usize::try_from(bytes).unwrap_or(usize::MAX), self.runtime.now());
-        let timeout = if is_paced() { PACED_MEMORY_TIMEOUT } else { self.deadline };
-        let hold = self.body_budget.admit(&self.runtime, kind, bytes, timeout).await;
+        let hold = self.body_budget.admit(&self.runtime, kind, bytes, self.deadline).await;
         let is_awaited = !has_client_gone(self.runtime.now().since(began));
         hold.filter(|_| is_awaited).ok_or(StoreError::Busy)
     }

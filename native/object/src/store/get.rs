@@ -3,7 +3,8 @@
 use crate::admission::{Intent, operation_on};
 use crate::body::byte_span::ByteSpan;
 use crate::body::encryption::Opening;
-use crate::body::memory::{BodyKind, Hold};
+use crate::body::flow::BodyKind;
+use crate::body::memory::Hold;
 use crate::body::stripe::{INLINE_BYTES, geometry_of};
 use crate::error::StoreError;
 use crate::metadata::link_mark::{is_fetched, is_stub};

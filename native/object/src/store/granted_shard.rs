@@ -1,7 +1,7 @@
 //! A holder's side of a direct transfer: checks a client's request against its grant, and passes it to the drive (direct.md).
 
+use crate::body::flow::BodyKind;
 use crate::body::held_memory::HeldMemory;
-use crate::body::memory::BodyKind;
 use crate::error::Pending;
 use crate::read::stripe_reader::MIN_READER_BYTES;
 use crate::requester::account::current_user;

@@ -1,8 +1,9 @@
 //! The body of a reply: verified bytes of one version.
 
 use crate::body::encryption::{CustomerKey, Opening};
+use crate::body::flow::BodyKind;
 use crate::body::lease::{Client, MemoryLease};
-use crate::body::memory::{BodyKind, Hold};
+use crate::body::memory::Hold;
 use crate::body::stored::StoredBytes;
 use crate::error::{Pending, StoreError};
 use crate::multipart::part_reader::PartReader;
@@ -15,10 +16,6 @@ use openlake_direct::ShardMap;
 use openlake_peer::{Bearer, ClientRegion};
 use openlake_remote::Content;
 use std::rc::{Rc, Weak};
-use std::time::Duration;
-
-/// How long a client that resumes after a pause waits for memory once it is overdue: the read timeout of many clients.
-const RESUME_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The body of a reply: verified bytes of one version.
 pub struct ObjectBody {
@@ -27,8 +24,6 @@ pub struct ObjectBody {
     opening: Option<Rc<Opening>>,
     /// Memory that it needs to make progress.
     place: Option<Hold>,
-    /// What it gave back of that while it rests.
-    given_back: usize,
     /// Stand in for the bytes, if the client reads the shards itself.
     offers: Vec<Offer>,
     sequel: Option<Box<Sequel>>,
@@ -64,7 +59,6 @@ impl ObjectBody {
             source: Source::Empty,
             opening: None,
             place: None,
-            given_back: 0,
             offers: Vec::new(),
             sequel: None,
         }
@@ -74,7 +68,6 @@ impl ObjectBody {
             source,
             opening,
             place: Some(place),
-            given_back: 0,
             offers: Vec::new(),
             sequel: None,
         }
@@ -123,7 +116,11 @@ impl ObjectBody {
     /// The next bytes; `None` at the end. After an error the connection must be closed.
     pub async fn next(&mut self) -> Option<Result<Bytes, StoreError>> {
         loop {
-            let next = match self.given_back > 0 && !self.resume().await {
+            if self.place.as_ref().is_some_and(|place| place.must_yield(BodyKind::Download)) {
+                self.rest(0);
+            }
+            let is_suspended = self.place.as_ref().is_some_and(Hold::is_suspended);
+            let next = match is_suspended && !Box::pin(self.resume()).await {
                 true => Some(Err(StoreError::Busy)),
                 false => match &mut self.source {
                     Source::Empty => None,
@@ -202,7 +199,8 @@ impl ObjectBody {
     pub fn rest(&mut self, unsent: u64) -> bool {
         let has_rested = match &mut self.source {
             _ if self.sequel.as_ref().is_some_and(|sequel| sequel.taken < unsent) => false,
-            Source::Payload(reader) => reader.rest(unsent),
+            // The version may be gone by the next read.
+            Source::Payload(reader) => !reader.is_at_end() && reader.rest(unsent),
             Source::Parts(reader) => reader.rest(unsent),
             Source::Empty | Source::Remote(_) => false,
         };
@@ -211,9 +209,7 @@ impl ObjectBody {
         }
         if let Some(place) = self.place.as_mut().filter(|_| has_rested) {
             // A list of parts stays.
-            let kept = place.bytes.saturating_sub(MIN_READER_BYTES as usize);
-            self.given_back = place.bytes - kept;
-            place.shrink_to(kept);
+            place.suspend(place.bytes.saturating_sub(MIN_READER_BYTES as usize));
         }
         has_rested
     }
@@ -224,20 +220,10 @@ impl ObjectBody {
             Source::Parts(reader) => reader.coordinator(),
             Source::Empty | Source::Remote(_) => return true,
         };
-        let (budget, runtime) = (&coordinator.body_budget, &coordinator.runtime);
-        let hold = match budget
-            .admit(runtime, BodyKind::Download, self.given_back, coordinator.deadline)
-            .await
-        {
-            None => budget.admit(runtime, BodyKind::Overdue, self.given_back, RESUME_TIMEOUT).await,
-            hold => hold,
-        };
-        let Some((place, hold)) = self.place.as_mut().zip(hold) else {
-            return false;
-        };
-        place.join(hold);
-        self.given_back = 0;
-        true
+        match &mut self.place {
+            Some(place) => place.resume(&coordinator.runtime, coordinator.deadline).await,
+            None => true,
+        }
     }
 }
 

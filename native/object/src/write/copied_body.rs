@@ -108,7 +108,9 @@ impl<'copy> PacedBody<'copy> {
         if let Ok(continues) = runtime.timeout(KEEP_READ_AHEAD, &mut waiting).await {
             return continues;
         }
-        self.body.reader.rest(0);
+        if !self.body.reader.is_at_end() {
+            self.body.reader.rest(0);
+        }
         waiting.await
     }
 }

@@ -3,7 +3,7 @@
 //! The current version is stored under the object's key, all others in the space `Version`. A write copies the current one there between
 //! its prepare and its proposal: if the key changes meanwhile, the proposal is refused and the write retries.
 
-use crate::body::memory::BodyKind;
+use crate::body::flow::BodyKind;
 use crate::commit::condition::Condition;
 use crate::commit::promises::newest_without;
 use crate::commit::rules::WriteRules;

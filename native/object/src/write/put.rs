@@ -1,8 +1,9 @@
 //! Stores a body. A small one travels inside the record, a large one is staged first.
 
 use crate::body::encrypted_body::EncryptedBody;
+use crate::body::flow::BodyKind;
 use crate::body::lease::Client;
-use crate::body::memory::{BodyKind, Hold};
+use crate::body::memory::Hold;
 use crate::body::stream::{Body, HeldBody, ResumedBody, read_small};
 use crate::body::stripe::{INLINE_BYTES, geometry_of};
 use crate::cache::write::write_cached;
@@ -19,7 +20,7 @@ use crate::set::bucket_view::Versioning;
 use crate::set::drive_queues::DriveTurn;
 use crate::set::operation::Operation;
 use crate::set::target::Target;
-use crate::write::stage::{self, Staged, stage};
+use crate::write::stage::{self, Staged, prepay_stripe, stage};
 use crate::write::stage_copy::stage_copy;
 use crate::write::stage_direct::stage_direct;
 use crate::write::stage_share::try_share;
@@ -81,9 +82,12 @@ pub(crate) async fn receive_body(operation: &Rc<Operation>, write_id: WriteId, b
         Some(body) => Box::pin(stage_direct(operation, write_id, (coding, length), body)).await?,
         None => None,
     };
-    let memory = if body.brings_memory() || supplied.is_some() {
+    let mut memory = if body.brings_memory() || supplied.is_some() {
         None
     } else {
+        if let Some(pacing) = prepay_stripe(operation, length) {
+            pacing.await;
+        }
         let mut place = operation
             .coordinator
             .admit(BodyKind::Upload, needed_to_store(operation, length))
@@ -96,7 +100,7 @@ pub(crate) async fn receive_body(operation: &Rc<Operation>, write_id: WriteId, b
     let bytes = if let Some(staged) = supplied {
         ReceivedBytes::Staged(coding, Rc::new(staged))
     } else if body.has_open_end() {
-        Box::pin(receive_open(operation, write_id, body)).await?
+        Box::pin(receive_open(operation, write_id, body, memory.as_mut())).await?
     } else if is_small(operation, length) {
         ReceivedBytes::Small(read_small(body, length).await?)
     } else {
@@ -109,7 +113,7 @@ pub(crate) async fn receive_body(operation: &Rc<Operation>, write_id: WriteId, b
         };
         let staged = match copied {
             Some(copied) => copied,
-            None => Box::pin(stage(operation, write_id, coding, body)).await?,
+            None => Box::pin(stage(operation, write_id, coding, body, memory.as_mut())).await?,
         };
         ReceivedBytes::Staged(coding, Rc::new(staged))
     };
@@ -132,7 +136,12 @@ pub(crate) async fn receive_body(operation: &Rc<Operation>, write_id: WriteId, b
 }
 
 /// A body of unknown length: reads as much as a small one can have, and stages it if there is more.
-async fn receive_open(operation: &Rc<Operation>, write_id: WriteId, body: &mut dyn Body) -> Result<ReceivedBytes, StoreError> {
+async fn receive_open(
+    operation: &Rc<Operation>,
+    write_id: WriteId,
+    body: &mut dyn Body,
+    memory: Option<&mut Hold>,
+) -> Result<ReceivedBytes, StoreError> {
     let mut beginning = BytesMut::new();
     while is_small(operation, beginning.len() as u64) {
         match body.next().await.map_err(StoreError::Body)? {
@@ -145,7 +154,7 @@ async fn receive_open(operation: &Rc<Operation>, write_id: WriteId, body: &mut d
         beginning: Some(beginning.freeze()),
         rest: body,
     };
-    let staged = stage(operation, write_id, coding, &mut body).await?;
+    let staged = stage(operation, write_id, coding, &mut body, memory).await?;
     Ok(ReceivedBytes::Staged(coding, Rc::new(staged)))
 }
 
@@ -240,7 +249,7 @@ pub(crate) async fn put_payload_under(
         Some(record) => operation.sibling(record.clone())?,
         None => operation.clone(),
     };
-    let staged = Box::pin(stage(&place, write_id, coding, &mut HeldBody::new(payload.clone()))).await?;
+    let staged = Box::pin(stage(&place, write_id, coding, &mut HeldBody::new(payload.clone()), None)).await?;
     let template = template(operation, write_id, coding, length, label, &rules.condition);
     let draft = Proposal::new(template, staged.shards.clone());
     Box::pin(propose_staged(operation, draft, rules, &Rc::new(staged), bounds)).await

@@ -53,6 +53,11 @@ impl StripeAssembler {
             .map(AlignedBuffer::freeze)
     }
 
+    /// Whether all pieces were whole blocks, and the last one has ended a stripe. Nothing of the next stripe is in memory then.
+    pub fn is_aligned(&self) -> bool {
+        !self.copies && self.blocks.is_empty()
+    }
+
     /// The last, short stripe of the body in one piece, because its blocks have another length.
     pub fn finish(mut self) -> Bytes {
         self.blocks.extend(self.partial.map(AlignedBuffer::freeze));

@@ -103,8 +103,8 @@ async fn copy_payload(
     source.deadline.restart();
     let mut body = CopiedBody::open(source, located).await?;
     let staged = match pacer {
-        Some(pacer) => stage(target, write_id, coding, &mut PacedBody::new(&mut body, pacer)).await,
-        None => stage(target, write_id, coding, &mut body).await,
+        Some(pacer) => stage(target, write_id, coding, &mut PacedBody::new(&mut body, pacer), None).await,
+        None => stage(target, write_id, coding, &mut body, None).await,
     };
     match staged {
         Ok(staged) => Ok((staged.shards.clone(), Some(staged), Transferred::Copied)),

@@ -110,7 +110,7 @@ fn what_does_not_fit_into_the_queue_is_refused_at_once() {
 
 /// Lists a bucket as a user, whose client is connected while `is_connected` says so.
 async fn list(port: &ControlPort, user: &str, is_connected: bool) -> Result<ControlReply, NoReply> {
-    let account = RequestAccount::new(move || is_connected);
+    let account = RequestAccount::new(move || is_connected, None);
     account.user.set(User::named(user));
     let bucket = Some("bucket".to_owned());
     account

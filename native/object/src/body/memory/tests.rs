@@ -2,7 +2,7 @@
 
 use super::BodyKind::{Download, Upload};
 use super::*;
-use crate::body::lease::Revoked;
+use crate::body::lease::{Client, Revoked};
 use crate::requester::account::RequestAccount;
 use futures_util::FutureExt;
 use openlake_io::{SimOptions, SimWorld};
@@ -170,7 +170,7 @@ fn oversized_bodies_are_admitted_one_at_a_time_along_with_small_ones() {
 
 /// Runs `work` as a request of a user.
 async fn as_user<T>(name: &str, work: impl Future<Output = T>) -> T {
-    let account = RequestAccount::new(|| true);
+    let account = RequestAccount::new(|| true, None);
     account.user.set(User::named(name));
     account.run(std::pin::pin!(work)).await
 }
@@ -222,37 +222,6 @@ fn users_get_the_same_memory_however_many_connections_they_have() {
         let (busy, other) = futures_util::join!(uploads_of("busy", 64), uploads_of("other", 4));
         assert!(3 * other >= busy + other && 3 * busy >= busy + other, "{busy} and {other}");
     });
-}
-
-#[test]
-fn the_slow_uploads_of_several_users_leave_a_quick_one_its_place() {
-    for is_paced in [false, true] {
-        with_clients(async move |runtime, _| {
-            let (budget, end) = (BodyBudget::new(26 * MIB), runtime.now().after(Duration::from_secs(300)));
-            // Returns the longest wait of its uploads, which begin after `start`, and each take `duration`.
-            let upload = async |name: String, is_paced: bool, start: Duration, duration: Duration| {
-                let (account, mut longest) = (RequestAccount::new(|| true), Duration::ZERO);
-                account.user.set(User::named(&name));
-                account.is_paced.set(is_paced);
-                runtime.sleep(start).await;
-                while runtime.now() < end {
-                    let began = runtime.now();
-                    let hold = account
-                        .run(Box::pin(budget.admit(&runtime, Upload, 2 * MIB, Duration::from_secs(5))))
-                        .await;
-                    longest = longest.max(runtime.now().since(began));
-                    runtime.sleep(duration).await;
-                    drop(hold);
-                    runtime.sleep(Duration::from_millis(1)).await;
-                }
-                longest
-            };
-            let slow = (0..30).map(|number| upload((number % 3).to_string(), is_paced, Duration::ZERO, Duration::from_secs(24)));
-            let quick = upload("quick".to_owned(), false, Duration::from_secs(30), Duration::from_millis(100));
-            let (_, longest) = futures_util::join!(futures_util::future::join_all(slow), quick);
-            assert!(longest < Duration::from_secs(1), "paced: {is_paced}, {longest:?}");
-        });
-    }
 }
 
 #[test]

@@ -3,7 +3,8 @@
 use crate::admission::Intent;
 use crate::body::byte_span::ByteSpan;
 use crate::body::encryption::Opening;
-use crate::body::memory::{BodyKind, Hold};
+use crate::body::flow::BodyKind;
+use crate::body::memory::Hold;
 use crate::commit::condition::Condition;
 use crate::link::coordination::context::Link;
 use crate::link::coordination::job::Task;

@@ -1,7 +1,8 @@
 //! A client's read of a linked bucket: from the drives, from parts as they are fetched, or straight from the remote.
 
 use crate::admission::Intent;
-use crate::body::memory::{BodyKind, Hold};
+use crate::body::flow::BodyKind;
+use crate::body::memory::Hold;
 use crate::error::{Pending, StoreError};
 use crate::link::coordination::context::{Context, Link};
 use crate::link::coordination::faults::{blamed, refuse_if_damaged};
