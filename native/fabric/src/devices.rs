@@ -27,6 +27,9 @@ impl Device {
 pub struct Nic {
     pub device: Device,
     pub numa_node: Option<u32>,
+    /// The line rate by which NICs are ranked: those of one speed are equal, and slower ones come last. It is 0 if it is unknown, and for
+    /// NICs that the user has named, which all share the load.
+    pub speed_gbps: u64,
     pub(crate) address: Address,
 }
 
@@ -58,6 +61,16 @@ pub struct Affinity {
 }
 
 impl Affinity {
+    /// Orders `items` by the speed of their NICs, and those of one speed as [`Affinity::order`] does. Items without a NIC come last.
+    pub fn rank<'a, T>(self, items: impl IntoIterator<Item = T>, nic: impl Fn(&T) -> Option<&'a Nic>) -> Vec<T> {
+        let mut by_speed: BTreeMap<Option<u64>, Vec<T>> = BTreeMap::new();
+        for item in items {
+            by_speed.entry(nic(&item).map(|nic| nic.speed_gbps)).or_default().push(item);
+        }
+        let order = |equals| self.order(equals, |item| nic(item)?.numa_node);
+        by_speed.into_values().rev().flat_map(order).collect()
+    }
+
     /// Orders `items`: those on the core's NUMA node first, and each group rotated by the core's turn.
     pub fn order<T>(self, items: impl IntoIterator<Item = T>, numa_node: impl Fn(&T) -> Option<u32>) -> Vec<T> {
         let is_near = |item: &T| numa_node(item).zip(self.numa_node).is_none_or(|(its, own)| its == own);
@@ -128,6 +141,24 @@ mod tests {
         assert_eq!(kept(NICS, &[("mlx5_1", Some(1)), ("mlx5_10", Some(10))]), ["mlx5_1", "mlx5_10"]);
         assert_eq!(kept(NICS, &[("mlx5_1", None), ("mlx5_10", None)]), ["mlx5_1", "mlx5_10"]);
         assert_eq!(kept("tcp;ofi_rxm", &[("eth1", Some(1)), ("eth1.5", Some(1))]), ["eth1", "eth1.5"]);
+    }
+
+    #[test]
+    fn cores_take_turns_at_the_fastest_nics_even_if_a_slower_one_is_nearer() {
+        let nics = [("m", 25, 0), ("a", 400, 1), ("b", 400, 1), ("s", 200, 0)].map(|(name, speed_gbps, numa_node)| Nic {
+            device: Device {
+                provider: NICS.to_owned(),
+                name: name.to_owned(),
+            },
+            numa_node: Some(numa_node),
+            speed_gbps,
+            address: Address::of(IpAddr::from([10, 0, 0, 1])),
+        });
+        let rank = |turn| {
+            let (numa_node, nic) = (Some(0), |name: &&str| nics.iter().find(|nic| nic.device.name == *name));
+            Affinity { numa_node, turn }.rank(["?", "m", "a", "b", "s"], nic).concat()
+        };
+        assert_eq!([0, 1, 2].map(rank), ["absm?", "basm?", "absm?"]);
     }
 
     #[test]

@@ -175,10 +175,10 @@ impl Library {
         let kernel = |device: &Device| kernel_devices.iter().find(|known| known.name == device.name);
         let mut add = |device: Device, address: Address| {
             if let Some(known) = kernel(&device) {
-                let numa_node = known.numa_node;
                 let nic = Nic {
                     device,
-                    numa_node,
+                    numa_node: known.numa_node,
+                    speed_gbps: known.rate_gbps.filter(|_| self.allowed.is_empty()).unwrap_or(0),
                     address,
                 };
                 if !nics.contains(&nic) {

@@ -109,6 +109,7 @@ mod tests {
                 name: text.to_owned(),
             },
             numa_node: None,
+            speed_gbps: 400,
             address: Address::of(ip(text)),
         });
         let addresses = own.map(|text| OwnAddress {

@@ -4,6 +4,8 @@ use std::ffi::CStr;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::path::Path;
 
+const RDMA_DEVICES: &str = "/sys/class/infiniband";
+
 /// An address of a network interface that is up.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OwnAddress {
@@ -69,28 +71,45 @@ pub struct RdmaDevice {
     pub numa_node: Option<u32>,
     /// Whether a port's link layer is InfiniBand instead of Ethernet.
     pub is_infiniband: bool,
+    /// As [`rdma_rate_gbps`].
+    pub rate_gbps: Option<u64>,
 }
 
 /// Sorted by name.
 pub fn rdma_devices() -> Vec<RdmaDevice> {
-    let entries = |folder: &Path| std::fs::read_dir(folder).into_iter().flatten().flatten();
-    let read = |folder: &Path, name: &str| std::fs::read_to_string(folder.join(name)).unwrap_or_default();
-    let devices = entries(Path::new("/sys/class/infiniband")).map(|device| RdmaDevice {
+    let devices = entries(Path::new(RDMA_DEVICES)).map(|device| RdmaDevice {
         name: device.file_name().to_string_lossy().into_owned(),
         // The file has -1 on a host without NUMA.
         numa_node: read(&device.path(), "device/numa_node").trim().parse().ok(),
         is_infiniband: entries(&device.path().join("ports")).any(|port| read(&port.path(), "link_layer").trim() == "InfiniBand"),
+        rate_gbps: rate_gbps(&device.path()),
     });
     let mut devices: Vec<RdmaDevice> = devices.collect();
     devices.sort();
     devices
 }
 
-/// The line rate of an RDMA device's first port, rounded down.
+/// The line rate of an RDMA device's fastest port that has a link, rounded down.
 pub fn rdma_rate_gbps(device: &str) -> Option<u64> {
+    rate_gbps(&Path::new(RDMA_DEVICES).join(device))
+}
+
+fn rate_gbps(device: &Path) -> Option<u64> {
+    // A port without a link reports a rate too.
+    let ports = entries(&device.join("ports")).map(|port| port.path());
+    let linked = ports.filter(|port| !read(port, "state").contains("DOWN"));
     // Such as "100 Gb/sec (4X EDR)" or "2.5 Gb/sec (1X SDR)".
-    let text = std::fs::read_to_string(format!("/sys/class/infiniband/{device}/ports/1/rate")).ok()?;
-    text.split([' ', '.']).next()?.parse().ok()
+    linked
+        .filter_map(|port| read(&port, "rate").split([' ', '.']).next()?.parse().ok())
+        .max()
+}
+
+fn entries(folder: &Path) -> impl Iterator<Item = std::fs::DirEntry> + use<> {
+    std::fs::read_dir(folder).into_iter().flatten().flatten()
+}
+
+fn read(folder: &Path, name: &str) -> String {
+    std::fs::read_to_string(folder.join(name)).unwrap_or_default()
 }
 
 fn real_path(link: &str) -> Vec<String> {
@@ -100,7 +119,7 @@ fn real_path(link: &str) -> Vec<String> {
 
 /// The sysfs path of an RDMA device, which lists the PCI bridges above it. Empty if it is unknown.
 pub fn rdma_pci_path(device: &str) -> Vec<String> {
-    real_path(&format!("/sys/class/infiniband/{device}/device"))
+    real_path(&format!("{RDMA_DEVICES}/{device}/device"))
 }
 
 /// The sysfs path and the NUMA node of the PCI device at an address such as `0000:3b:00.0`.

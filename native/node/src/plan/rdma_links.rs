@@ -21,7 +21,8 @@ const REST: Duration = Duration::from_secs(10);
 /// The configuration of RDMA between nodes.
 #[derive(Clone, Debug, Default)]
 pub struct RdmaLinks {
-    /// This node's RDMA addresses, one per NIC. A core prefers those on its NUMA node. Empty: nodes use only TCP.
+    /// This node's RDMA addresses, one per NIC. A core prefers the fastest, and of those the ones on its NUMA node.
+    /// Empty: nodes use only TCP.
     pub addresses: Vec<IpAddr>,
     /// Use RDMA even without an RDMA NIC, and unencrypted with a peer that cannot encrypt it.
     pub always: bool,
@@ -113,8 +114,8 @@ impl CoreOffers {
             numa_node: topology::current_numa_node(),
             turn: self.core,
         };
-        let numa_node = |address: &IpAddr| nics.iter().find(|nic| nic.ip() == *address).and_then(|nic| nic.numa_node);
-        let addresses = affinity.order(self.addresses.iter().copied(), numa_node);
+        let nic = |address: &IpAddr| nics.iter().find(|nic| nic.ip() == *address);
+        let addresses = affinity.rank(self.addresses.iter().copied(), nic);
         for _ in &addresses {
             let binding = Binding::Address(addresses[self.next.get() % addresses.len()]);
             match Offers::open(&self.runtime, &library, binding, Access::ReadAndWrite).await {
