@@ -1,9 +1,9 @@
-//! Finds the rails of a provider, sizes their credit, and orders them by their distance from the memory.
+//! Finds the rails of a provider, sizes their credit, and orders them by their speed and their distance from the memory.
 
 use crate::cuda::Gpu;
 use crate::error::{Result, fail};
 use crate::rail::{Rail, SOFTWARE_SLOTS};
-use openlake_fabric::{Affinity, Binding, Library};
+use openlake_fabric::{Affinity, Binding, Device, Library};
 use openlake_io::topology;
 use std::cmp::Reverse;
 use std::net::IpAddr;
@@ -40,28 +40,33 @@ pub fn open_rails(provider: Provider<'_>) -> Result<Vec<Rail>> {
     if matches!(provider, Provider::Verbs(..)) && loaded_by.is_err_and(|other| other != process_id) {
         return fail("this process was forked after its parent had used RDMA; start it with the method 'spawn' or 'forkserver'");
     }
-    let library = Arc::new(Library::load(Vec::new())?);
+    let allowed = if let Provider::Verbs(allowed, _) = provider { allowed } else { &[] };
+    let library = Arc::new(Library::load(allowed.to_vec())?);
     let rail = |device: String, binding: Binding, slots: usize, credit_bytes: u64| {
         Rail::new(device, Some((Arc::clone(&library), binding)), slots, credit_bytes)
     };
     let software = |device: String, binding: Binding| vec![rail(device, binding, SOFTWARE_SLOTS, SOFTWARE_CREDIT_BYTES)];
-    let (allowed, is_preferred) = match provider {
+    let is_preferred = match provider {
         Provider::Tcp(address) => return Ok(software(address.to_string(), Binding::Tcp(address))),
         Provider::SharedMemory => return Ok(software("shm".to_owned(), Binding::SharedMemory)),
-        Provider::Verbs(allowed, is_preferred) => (allowed, is_preferred),
+        Provider::Verbs(_, is_preferred) => is_preferred,
     };
     let mut nics = library.nics();
     // One rail for each device, because its credit is that of the port. Nodes most likely have an IPv4 route.
     nics.sort_by_key(|nic| (nic.device.name.clone(), !is_preferred(nic.ip()), !nic.ip().is_ipv4()));
     nics.dedup_by(|one, other| one.device == other.device);
-    if nics.is_empty() {
+    let found: Vec<String> = library
+        .found()
+        .into_iter()
+        .filter(Device::is_nic)
+        .map(|device| device.name)
+        .collect();
+    if found.is_empty() {
         let release = library.release();
         return fail(format!(
             "libfabric {release} finds no RDMA NIC with a userspace driver, an active port and an address"
         ));
     }
-    let found: Vec<String> = nics.iter().map(|nic| nic.device.name.clone()).collect();
-    nics.retain(|nic| allowed.is_empty() || allowed.contains(&nic.device.name));
     if nics.is_empty() {
         return fail(format!("rdma_devices is {allowed:?}, expected one of {found:?}"));
     }
@@ -76,7 +81,8 @@ fn shared_bridges(one: &[String], other: &[String]) -> usize {
     one.iter().zip(other).take_while(|(one, other)| one == other).count()
 }
 
-/// The indices of `rails`: first those behind the GPU's PCIe switch, then those on its NUMA node, or on this thread's without a GPU.
+/// The indices of `rails`, the fastest first. Among those of one speed, the ones behind the GPU's PCIe switch lead, and then the ones on its
+/// NUMA node, or on this thread's without a GPU.
 pub fn nearest_first(rails: &[Rail], gpu: Option<&Gpu>) -> Vec<usize> {
     let (gpu_path, numa_node) = match gpu {
         Some(gpu) => topology::pci_location(&gpu.pci_address),
@@ -84,11 +90,15 @@ pub fn nearest_first(rails: &[Rail], gpu: Option<&Gpu>) -> Vec<usize> {
     };
     // Equally near rails take turns, which spreads the ranks of a job.
     let turn = gpu.map_or(std::process::id(), |gpu| gpu.ordinal) as usize;
-    let mut order = Affinity { numa_node, turn }.order(0..rails.len(), |index| match rails[*index].binding() {
-        Some(Binding::Nic(nic)) => nic.numa_node,
+    let nic = |index: &usize| match rails[*index].binding() {
+        Some(Binding::Nic(nic)) => Some(nic),
         _ => None,
+    };
+    let mut order = Affinity { numa_node, turn }.rank(0..rails.len(), nic);
+    order.sort_by_cached_key(|index| {
+        let bridges = shared_bridges(&gpu_path, &topology::rdma_pci_path(&rails[*index].device));
+        Reverse((nic(index).map(|nic| nic.speed_gbps), bridges))
     });
-    order.sort_by_cached_key(|index| Reverse(shared_bridges(&gpu_path, &topology::rdma_pci_path(&rails[*index].device))));
     order
 }
 

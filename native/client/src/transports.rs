@@ -48,7 +48,7 @@ impl Transports {
         }
     }
 
-    /// The nearest rail that is not suspended. An explicit transport has no alternative, so it also takes a suspended one.
+    /// The fastest and nearest rail that is not suspended. An explicit transport has no alternative, so it also takes a suspended one.
     pub(crate) fn select(&self, config: &Config, node: &Endpoint, gpu: Option<&'static Gpu>) -> Availability<&Rail> {
         let trust = needs_trust(config).then(|| lock(&self.trust).clone());
         if let Some(obstacle) = trust.as_ref().and_then(Trust::obstacle) {

@@ -6,7 +6,7 @@ use crate::library::Library;
 use crate::open_region::OpenRegion;
 use crate::owners::Routes;
 use crate::peer::Peer;
-use crate::provider::routes;
+use crate::provider::{OwnHost, routes};
 use crate::region::{Opening, Region, Regions, RemoteRegion};
 use crate::shared::CoreEndpoints;
 use crate::wire::Wire;
@@ -128,7 +128,7 @@ impl CoreEndpoints for Fabric {
         let library = &self.0.endpoints.library;
         // Connecting a UDP socket to a numeric address sends nothing and does not block. The port does not matter.
         let route = |host: IpAddr| blocking::source_address(&host.to_string(), 1).ok();
-        let of = |host| routes(&library.nics(), &library.last_scan().addresses, host, || route(host));
+        let of = |host| routes(OwnHost::new(&library.nics(), &library.last_scan().addresses), host, || route(host));
         Box::pin(ready(Ok(region.host().map(of).unwrap_or_default())))
     }
 

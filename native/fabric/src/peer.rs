@@ -11,7 +11,7 @@ use crate::endpoint::RemoteSpan;
 use crate::endpoints::Endpoints;
 use crate::error::FabricError;
 use crate::local_buffer::Request;
-use crate::provider::{Candidate, candidates};
+use crate::provider::{Candidate, OwnHost, candidates};
 use crate::region::{RemoteRegion, TRANSFER_TIMEOUT};
 use crate::remotes::{BACKOFF, Failure, Remote};
 use crate::transfers::{POSTED_TIMEOUT, Transfer, Transfers, closed};
@@ -125,7 +125,12 @@ impl Peer {
         let (wire, target, now) = (self.wire, self.target, self.now());
         let listed = self.endpoints.look_up(move |library| {
             let (scan, nics) = (library.rescan(now), library.nics());
-            Ok(candidates(library.providers(wire), (&nics[..], &scan.addresses[..]), target, nic))
+            Ok(candidates(
+                library.providers(wire),
+                OwnHost::new(&nics, &scan.addresses),
+                target,
+                nic,
+            ))
         });
         let listed = listed.await?;
         if listed.is_empty() {

@@ -49,6 +49,7 @@ pub use process::limits::{is_locked_memory_unlimited, raise_open_files, refuse_g
 pub use process::line_output::LineOutput;
 pub use process::numa;
 pub use process::residency;
+pub use process::route::has_own_route;
 #[doc(hidden)]
 pub use process::skip::skip_test;
 pub use process::topology;

@@ -7,6 +7,7 @@ pub(crate) mod limits;
 pub(crate) mod line_output;
 pub mod numa;
 pub mod residency;
+pub(crate) mod route;
 pub(crate) mod skip;
 pub mod topology;
 pub(crate) mod workers;
