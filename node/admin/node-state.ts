@@ -41,6 +41,8 @@ export type NodeState = {
   uptimeSeconds(): number;
   status(): Promise<EngineStatus>;
   network?(): NetworkView;
+  /** What the RDMA NICs are used for, unless they all do the same. */
+  nicUses?(): string | undefined;
   /** Asks the other nodes about their drives. Those that do not report are absent. */
   peerDrives?(): Promise<PeerDrives>;
   /** Asks the other nodes too. */

@@ -174,6 +174,8 @@ export const RdmaView = Type.Object(
     reason: Type.String(),
     /** Usable NICs and other devices that were used, with their open endpoints to clients. */
     devices: Type.Array(Type.Object({ name: Type.String(), provider: Type.String(), endpoints: Type.Integer() }, closed)),
+    /** What the NICs are used for. Absent if they all do the same. */
+    uses: Type.Optional(Type.String()),
     /** Requests that could not use the client's memory since the start. They fell back to HTTP. */
     declined: Type.Array(Type.Object({ reason: Type.String(), requests: Type.Integer() }, closed)),
     /** The network interfaces of the NICs, with their MTU. */

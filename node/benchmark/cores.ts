@@ -1,5 +1,5 @@
 /** How busy each data plane thread was. Their mean hides a saturated one, since only the core that owns a drive does its I/O. Pure. */
-import { firstFew } from './first-few.ts';
+import { firstFew } from '../text/first-few.ts';
 import { type Measurement, secondsOf } from './measurement.ts';
 
 /** A resource is saturated from this share on. */

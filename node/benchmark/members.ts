@@ -1,8 +1,8 @@
 /** Finds the nodes that can take part in a benchmark, and calls them. */
 import { count } from '../text/count.ts';
+import { firstFew } from '../text/first-few.ts';
 import { isObject, parseJson } from '../text/json.ts';
 import { BENCH_ROUTE, PROTOCOL, type Profile, type Replies, type Requests } from './contract.ts';
-import { firstFew } from './first-few.ts';
 import { BenchmarkError } from './plan.ts';
 
 /** A call may wait for a process to start on a machine that is overloaded. */

@@ -1,7 +1,8 @@
 /** Fits a benchmark to a cluster: how much data its drives can take, and how much load the memory of its nodes allows. Pure. */
+
+import { firstFew } from '../text/first-few.ts';
 import { formatSize } from '../text/size.ts';
 import { ADDED_WORKLOADS, LARGE_BYTES, type Profile, SMALL_BYTES, type Transport } from './contract.ts';
-import { firstFew } from './first-few.ts';
 import { type BenchmarkOptions, isLarge, type Workload } from './options.ts';
 
 const MIB = 2 ** 20;

@@ -9,9 +9,11 @@ import { loadNodeConfig } from '../config/load.ts';
 import { recommendedMemoryBytes } from '../config/memory.ts';
 import { mostCores } from '../config/memory-need.ts';
 import { type FabricTools, loadAddon } from '../engine/addon.ts';
-import { withDevices } from '../rdma/device-names.ts';
+import { describeUses } from '../rdma/nic-uses.ts';
+import { listNics, type Nic } from '../rdma/nics.ts';
 import { prepareFabricEnvironment } from '../runtime/fabric-environment.ts';
 import { messageOf } from '../text/message-of.ts';
+import { describeArp, diagnoseArp, readSharedSubnets, type SharedSubnet } from './fabric/arp.ts';
 import { type Machine, readMachine } from './fabric/devices.ts';
 import { diagnoseHost, type Finding, NIC_PROVIDER, type Requirements, usableDevices } from './fabric/findings.ts';
 import { askOthers } from './fabric/others.ts';
@@ -30,12 +32,19 @@ data through each device to this host, which tests no cable or switch. In a pod:
 
 const NEXT_STEP = 'No cable or switch was tested. From a client, run: python -m openlake check s3://BUCKET/ --transport verbs';
 
-const HEADINGS: Readonly<Record<Finding['kind'], string>> = { stops: 'No RDMA', slows: 'Slow', excludes: 'Not used' };
+const HEADINGS: Readonly<Record<Finding['kind'], string>> = {
+  stops: 'No RDMA',
+  slows: 'Slow',
+  excludes: 'Not used',
+  limits: 'Clients only',
+};
 
 type Report = {
   readonly machine: Machine;
   readonly tools: FabricTools;
+  readonly nics: readonly Nic[];
   readonly qos: readonly PortQos[];
+  readonly sharedSubnets: readonly SharedSubnet[];
   readonly probes: readonly Probe[];
   readonly findings: readonly Finding[];
 };
@@ -48,29 +57,43 @@ async function examine(requirements: Requirements): Promise<Report> {
   const tools = loadAddon().inspectFabric();
   const ofHost = diagnoseHost(machine, tools, requirements);
   const usable = usableDevices(machine, requirements);
+  const nics = listNics(machine.devices, requirements.devices);
   const qos = readQos(usable);
+  const sharedSubnets = readSharedSubnets(nics);
   // A transfer that is known to fail would only hide the root cause.
   const names = ofHost.some(isFatal) ? [] : usable.map(({ name }) => name);
   const probes = names.length === 0 ? [] : await loadAddon().probeRdma(names);
-  const findings = [...ofHost, ...diagnoseProbes(names, probes), ...qos.flatMap((port) => diagnoseQos(port, requirements.trafficClass))];
-  return { machine, tools, qos, probes, findings };
+  const findings = [
+    ...ofHost,
+    ...diagnoseProbes(names, probes),
+    ...qos.flatMap((port) => diagnoseQos(port, requirements.trafficClass)),
+    ...sharedSubnets.flatMap(diagnoseArp),
+  ];
+  return { machine, tools, nics, qos, sharedSubnets, probes, findings };
 }
 
-function formatReport({ machine, tools, qos, probes, findings }: Report, requirements: Requirements): string {
+function formatReport({ machine, tools, nics, qos, sharedSubnets, probes, findings }: Report, requirements: Requirements): string {
   const ports = machine.devices.flatMap(({ name, ports: all }) =>
     all.map(({ number, state, linkLayer, rate, interface: of, addresses }) => {
       const over = of === undefined ? '' : ` over ${[of.name, ...addresses].join(' ')} (MTU ${of.mtuBytes})`;
       return `${name} port ${number}: ${state}, ${linkLayer}${over}, ${rate}`;
     }),
   );
-  const nics = new Set(tools.interfaces.filter(({ provider }) => provider === NIC_PROVIDER).map(({ domain }) => domain));
-  const library = tools.release ? `libfabric ${tools.release} finds ${[...nics].join(', ') || 'no RDMA device'}` : 'no libfabric';
+  const found = new Set(tools.interfaces.filter(({ provider }) => provider === NIC_PROVIDER).map(({ domain }) => domain));
+  const library = tools.release ? `libfabric ${tools.release} finds ${[...found].join(', ') || 'no RDMA device'}` : 'no libfabric';
   const classes = qos.map((port) => describeQos(port, requirements.trafficClass));
   const problems = findings.map(({ kind, what, remedy }) => `\n${HEADINGS[kind]}: ${what}.\n  ${remedy}`);
   const names = usableDevices(machine, requirements).map(({ name }) => name);
   const proven = provenDevices(names, probes).join(', ');
-  const summary = findings.some(isFatal) ? [] : [`\nRDMA is available over ${proven}: a test transfer succeeded on each.`, NEXT_STEP];
-  return [...ports, ...classes, library, ...problems, ...summary].join('\n');
+  const uses = requirements.areLinksOff === true ? undefined : describeUses(nics);
+  const available = [
+    `\nRDMA is available over ${proven}: a test transfer succeeded on each.`,
+    ...(uses === undefined ? [] : [`Use of the NICs: ${uses}.`]),
+    NEXT_STEP,
+  ];
+  return [...ports, ...classes, ...sharedSubnets.map(describeArp), library, ...problems, ...(findings.some(isFatal) ? [] : available)].join(
+    '\n',
+  );
 }
 
 /** What the local node's configuration requires. Without a configuration there is nothing to compare with. */
@@ -79,7 +102,8 @@ async function readRequirements(file: string | undefined): Promise<Requirements>
   if (file === undefined && !existsSync(ofPod)) return { devices: [], others: [] };
   const config = loadNodeConfig(file ?? ofPod);
   return {
-    devices: withDevices(config.network?.rdma_devices ?? []),
+    devices: config.network?.rdma_devices ?? [],
+    areLinksOff: config.network?.rdma === 'off' || config.network?.rdma_links === 'off',
     others: await askOthers(config),
     memoryBytes: config.io.memory_bytes,
     cores: mostCores(config.io.cores, config.drives.length),

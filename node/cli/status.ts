@@ -25,6 +25,9 @@ function describe(name: string, { state, headline, summary, problems, nodes, tra
     details?.version ?? '-',
     details?.rdma.devices.join(', ') || '-',
   ]);
+  const uses = nodes.flatMap(({ details, ...node }) =>
+    details?.rdma.uses === undefined ? [] : [`${node.name} RDMA: ${details.rdma.uses}`],
+  );
   return [
     `cluster ${name}: ${state}`,
     `${headline}. ${summary}`,
@@ -35,6 +38,7 @@ function describe(name: string, { state, headline, summary, problems, nodes, tra
     ]),
     '',
     textTable([['NODE', 'ID', 'ADDRESS', 'STATE', 'VERSION', 'RDMA'], ...rows]),
+    ...(uses.length === 0 ? [] : ['', ...uses]),
     ...(transfers === undefined ? [] : ['', ...transferLines(transfers)]),
     ...loadLines(load),
   ].join('\n');

@@ -90,7 +90,13 @@ export type NodeStatus = {
     readonly ioEngine: string;
     readonly cores: number;
     /** `hardware`: an RDMA NIC. `software`: only TCP or shared memory. */
-    readonly rdma: { readonly state: 'hardware' | 'software' | 'off'; readonly devices: readonly string[]; readonly reason: string };
+    readonly rdma: {
+      readonly state: 'hardware' | 'software' | 'off';
+      readonly devices: readonly string[];
+      readonly reason: string;
+      /** What the NICs are used for. Absent if they all do the same. */
+      readonly uses?: string;
+    };
     readonly s3Tls: 'off' | 'offered' | 'required';
     readonly peerTls: 'off' | 'offered' | 'required';
     /** When the first of its certificates expires. */

@@ -84,7 +84,7 @@ export const Network = Type.Object(
      * start without an RDMA NIC, and does not use TCP in its place.
      */
     rdma: Type.Optional(Type.Enum(['auto', 'off', 'required'], { fallback: 'auto' })),
-    /** Devices or network interfaces that RDMA may use. If absent, any that has a route to the client. */
+    /** Devices or network interfaces that RDMA may use, whatever their speed. If absent, the fastest that reach the client or node. */
     rdma_devices: Type.Optional(Type.Array(Type.String({ minLength: 1, maxLength: 63 }), { minItems: 1, maxItems: 64 })),
     /** CIDR ranges of the RDMA clients that the node may connect to. If absent, any address. */
     rdma_client_networks: Type.Optional(

@@ -10,7 +10,8 @@ import { joinEndpoint, splitEndpoint } from '../config/check.ts';
 import type { NodeConfig } from '../config/schema.ts';
 import type { DriveStatus } from '../engine/addon.ts';
 import { wallMs } from '../engine/clock.ts';
-import { readNics } from '../rdma/ports.ts';
+import { listNics } from '../rdma/nics.ts';
+import { readDevices } from '../rdma/ports.ts';
 import { firstCertificate } from '../tls/peer-certificates.ts';
 import { machineId, memoryLimitBytes, nicOf } from './machine.ts';
 
@@ -66,7 +67,7 @@ function driveProfile({ sets, drives }: NodeConfig, drive: DriveStatus): DrivePr
 /** The data plane's status cannot tell: it loads libfabric only for the first request that needs it. */
 function rdmaObstacle({ network }: NodeConfig): Pick<Profile, 'withoutRdma'> {
   if (network?.rdma === 'off') return { withoutRdma: 'RDMA is turned off' };
-  return readNics().length === 0 ? { withoutRdma: 'it has no RDMA NIC with an IPv4 address' } : {};
+  return listNics(readDevices(), network?.rdma_devices).length === 0 ? { withoutRdma: 'it has no usable RDMA NIC' } : {};
 }
 
 export async function ownProfile(state: NodeState): Promise<Profile> {

@@ -4,43 +4,39 @@ import { mostCores } from '../config/memory-need.ts';
 import type { NodeConfig } from '../config/schema.ts';
 import type { EngineConfig } from '../engine/addon.ts';
 import type { Pinning } from '../rdma/locked-memory.ts';
-import type { Nic } from '../rdma/ports.ts';
+import { describeUses } from '../rdma/nic-uses.ts';
+import { deviceNames, listNics } from '../rdma/nics.ts';
+import type { Device } from '../rdma/ports.ts';
 
 /** Links by RDMA, if there are any, and the reason either way. */
-export type RdmaLinks = { readonly links?: EngineConfig['rdmaLinks']; readonly reason: string };
+export type RdmaLinks = {
+  readonly links?: EngineConfig['rdmaLinks'];
+  readonly reason: string;
+  /** What the NICs are used for, unless they all do the same. */
+  readonly uses?: string | undefined;
+};
 
-/** What the configuration asks for, with these NICs. Pure. */
-export function rdmaLinks(config: NodeConfig, nics: readonly Nic[]): RdmaLinks {
-  const { rdma = 'auto', rdma_devices: devices, rdma_links: wanted = 'auto' } = config.network ?? {};
+/** What the configuration asks for, with these devices. Pure. */
+export function rdmaLinks(config: NodeConfig, devices: readonly Device[]): RdmaLinks {
+  const { rdma = 'auto', rdma_devices: names, rdma_links: wanted = 'auto' } = config.network ?? {};
   if (rdma === 'off') return { reason: 'network.rdma is off' };
   if (wanted === 'off') return { reason: 'network.rdma_links is off' };
-  const named = devices === undefined ? ofOneFabric(nics) : withNames(nics, devices);
-  // One address for each port. A port has several if it has VLANs or partitions.
-  const allowed = [...Map.groupBy(named, ({ device, port }) => `${device}/${port}`).values()].flatMap((ofPort) => ofPort.slice(0, 1));
+  const nics = listNics(devices, names);
+  const uses = describeUses(nics);
+  const allowed = nics.flatMap(({ device, link }) => (link === undefined ? [] : [{ device, address: link.address }]));
   const always = wanted === 'always';
   if (allowed.length > 0) {
-    const names = allowed.map((nic) => `${nic.device} (${nic.address})`).join(', ');
-    return { links: { addresses: allowed.map((nic) => nic.address), always }, reason: `by ${names}` };
+    const described = allowed.map((nic) => `${nic.device} (${nic.address})`).join(', ');
+    return { links: { addresses: allowed.map((nic) => nic.address), always }, reason: `by ${described}`, uses };
   }
   const own = splitEndpoint(config.listen.peer)?.address ?? '';
   if (wanted === 'auto' || /^(0\.0\.0\.0|::)$/.test(own))
-    return { reason: 'there is no RDMA device with an IPv4 address (InfiniBand needs one on its IPoIB interface)' };
-  return { links: { addresses: [own], always }, reason: `without an RDMA NIC, by ${own}` };
+    return { reason: 'there is no RDMA device with an IPv4 address (InfiniBand needs one on its IPoIB interface)', uses };
+  return { links: { addresses: [own], always }, reason: `without an RDMA NIC, by ${own}`, uses };
 }
 
 /** What the node pins memory for: every device that links or clients may use. */
-export function pinningOf({ network = {}, io, drives, nodes }: NodeConfig, nics: readonly Nic[]): Pinning {
-  const allowed = network.rdma_devices === undefined ? nics : withNames(nics, network.rdma_devices);
-  const devices = network.rdma === 'off' ? 0 : new Set(allowed.map(({ device }) => device)).size;
+export function pinningOf({ network = {}, io, drives, nodes }: NodeConfig, all: readonly Device[]): Pinning {
+  const devices = network.rdma === 'off' ? 0 : deviceNames(listNics(all, network.rdma_devices)).length;
   return { memoryBytes: io.memory_bytes, cores: mostCores(io.cores, drives.length), devices, nodes: nodes.length };
-}
-
-function withNames(nics: readonly Nic[], names: readonly string[]): readonly Nic[] {
-  return nics.filter((nic) => names.includes(nic.device) || names.includes(nic.interface));
-}
-
-/** InfiniBand and RoCE cannot reach each other. On a host with both, the Ethernet NICs usually serve the management network. */
-function ofOneFabric(nics: readonly Nic[]): readonly Nic[] {
-  const infiniBand = nics.filter(({ linkLayer }) => linkLayer === 'InfiniBand');
-  return infiniBand.length > 0 ? infiniBand : nics;
 }

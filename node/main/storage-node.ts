@@ -24,9 +24,6 @@ import type { IamService } from '../iam/calls.ts';
 import { whyNotSuccessor } from '../layout/succession.ts';
 import { ControlCounters } from '../metrics/control-counters.ts';
 import { Overview } from '../overview/overview.ts';
-import { withDevices } from '../rdma/device-names.ts';
-import { lockShortage, readLockLimit } from '../rdma/locked-memory.ts';
-import { readNics } from '../rdma/ports.ts';
 import { messageOf } from '../text/message-of.ts';
 import { controlRouter } from './control-router.ts';
 import { applyWhenSafe } from './hosts/host-replacement.ts';
@@ -37,7 +34,7 @@ import { NodePorts } from './listeners/node-ports.ts';
 import { restartDelayMs } from './lost-core.ts';
 import type { NodeOptions } from './node-options.ts';
 import { nodeTables } from './node-tables.ts';
-import { pinningOf, rdmaLinks } from './rdma-links.ts';
+import { prepareRdma } from './prepare-rdma.ts';
 import { StorageNetwork } from './storage-network/storage-network.ts';
 import { StoredLayout } from './stored-layout.ts';
 import { type GoodFiles, validateFiles } from './validate-files.ts';
@@ -78,6 +75,7 @@ export class StorageNode {
   /** Why this machine no longer holds its member; empty while it does. */
   #replaced = '';
   #engine: Engine | undefined;
+  #nicUses: string | undefined;
   #iam: IamService | undefined;
   #stopping: Promise<void> | undefined;
   /** Resolves when the last configuration was saved, or saving failed. */
@@ -117,12 +115,8 @@ export class StorageNode {
     if (this.#isEnding()) return;
     const config = this.#config;
     const [certificates, configState] = [this.#good, this.#configState];
-    const nics = readNics();
-    const { links, reason } = rdmaLinks(config, nics);
-    log.info(links === undefined ? 'links between nodes without RDMA' : 'links between nodes with RDMA', { reason });
-    const pinning = pinningOf(config, nics);
-    const shortage = lockShortage(readLockLimit(), pinning);
-    if (shortage !== undefined) log.warn('the locked memory limit is too low for RDMA', { reason: shortage });
+    const { uses, ...rdma } = prepareRdma(config, log);
+    this.#nicUses = uses;
     this.#engine = await startEngine({
       config: engineConfig(
         { ...config, ...opening },
@@ -130,9 +124,7 @@ export class StorageNode {
           peerTls: certificates.peerTls.tls,
           s3Tls: certificates.s3Tls.tls,
           listenS3Also,
-          rdmaDevices: withDevices(config.network?.rdma_devices ?? []),
-          rdmaNics: pinning.devices,
-          rdmaLinks: links,
+          ...rdma,
           recommendedMemoryBytes: recommendedMemoryBytes(config.drives),
         },
       ),
@@ -373,6 +365,7 @@ export class StorageNode {
       uptimeSeconds: () => (monotonicMs() - this.#startMs) / 1000,
       status: async () => amongMembers(await started().status(), this.#config),
       network: () => this.#network.view(),
+      nicUses: () => this.#nicUses,
       peerDrives: () => this.#overview.peerDrives(),
       clusterLoad: async () => (await this.#overview.clusterStatus()).load,
       recentTransfers: (status) => this.#overview.recentTransfers(status),

@@ -35,6 +35,7 @@ export function ownReport(sources: Sources, status: EngineStatus | undefined, cu
   const { ready, reason } = state.readiness();
   const { refusal, restartKeys } = state.configState();
   const nowMs = monotonicMs();
+  const uses = state.nicUses?.();
   const memoryShortage = status && shortageOf(config, status);
   const viewDrive = ({ path, device, spare }: (typeof config.drives)[number], index: number): DriveReport[] => {
     const drive = status?.drives.find((candidate) => candidate.index === index);
@@ -52,7 +53,8 @@ export function ownReport(sources: Sources, status: EngineStatus | undefined, cu
     waitsFor: ready ? '' : reason,
     ioEngine: status?.engineKind ?? '',
     cores: status?.liveCores ?? 0,
-    rdma: status === undefined ? { state: 'off', devices: [], reason } : rdmaReport(status.rdma),
+    rdma:
+      status === undefined ? { state: 'off', devices: [], reason } : { ...rdmaReport(status.rdma), ...(uses !== undefined && { uses }) },
     ...(state.network && { network: state.network() }),
     s3Tls: tlsMode(config.s3_tls),
     peerTls: tlsMode(config.peer_tls),

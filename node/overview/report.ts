@@ -73,7 +73,12 @@ export const Report = Type.Object({
   waitsFor: Type.String(),
   ioEngine: Type.String(),
   cores: Type.Integer(),
-  rdma: Type.Object({ state: Type.Enum(['hardware', 'software', 'off']), devices: Type.Array(Type.String()), reason: Type.String() }),
+  rdma: Type.Object({
+    state: Type.Enum(['hardware', 'software', 'off']),
+    devices: Type.Array(Type.String()),
+    reason: Type.String(),
+    uses: Type.Optional(Type.String()),
+  }),
   /** Older nodes omit it. */
   network: Type.Optional(NetworkView),
   s3Tls: TlsMode,

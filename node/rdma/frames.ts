@@ -1,6 +1,6 @@
 /** Reads the MTUs of a host's RoCE NICs. Nodes compare them, because large transfers hang without an error if the MTUs differ. */
-import { DEVICES, isIpoib } from './ports.ts';
-import { type Sysfs, sysfsAt } from './sysfs.ts';
+import { DEVICES, interfacesOf, isIpoib } from './ports.ts';
+import { sysfsAt } from './sysfs.ts';
 
 export type Frames = { readonly interface: string; readonly mtuBytes: number };
 
@@ -12,11 +12,4 @@ export function readFrames(root = '/'): readonly Frames[] {
     const mtu = sysfs.read('sys/class/net', name, 'mtu');
     return mtu === '' || isIpoib(sysfs, name) ? [] : [{ interface: name, mtuBytes: Number(mtu) }];
   });
-}
-
-/** The network interfaces of a device. */
-export function interfacesOf(sysfs: Sysfs, device: string): readonly string[] {
-  if (sysfs.has(DEVICES, device, 'device/net')) return sysfs.list(DEVICES, device, 'device/net');
-  // Soft-RoCE has no NIC, only a parent interface.
-  return sysfs.has(DEVICES, device, 'parent') ? [sysfs.read(DEVICES, device, 'parent')] : [];
 }

@@ -1,5 +1,7 @@
-/** Reads the RDMA devices of a host, and the network interfaces and IPv4 addresses of their ports. */
+/** Reads the RDMA devices of a host, and the network interfaces and addresses of their ports. */
+import { isIPv4 } from 'node:net';
 import { networkInterfaces } from 'node:os';
+import path from 'node:path';
 import { readOr, type Sysfs, sysfsAt } from './sysfs.ts';
 
 export type Port = {
@@ -10,30 +12,25 @@ export type Port = {
   readonly rate: string;
   /** The port's Ethernet or IPoIB interface. */
   readonly interface: { readonly name: string; readonly mtuBytes: number } | undefined;
-  /** IPv4 addresses that RDMA connections can use. */
+  readonly bindings: readonly Binding[];
+  /** The IPv4 addresses among them. */
   readonly addresses: readonly string[];
 };
 
+/** An address that RDMA connections can use: one of IPv4, or else a GID. That of an InfiniBand port has no interface. */
+export type Binding = { readonly interface: string; readonly address: string };
+
 export type Device = {
   readonly name: string;
+  /** Its network interfaces, including those of VLANs and of InfiniBand partitions. */
+  readonly interfaces: readonly string[];
   readonly ports: readonly Port[];
   /** Whether this process can access the device file. A pod also sees devices that it may not use. */
   readonly isOpen: boolean;
 };
 
-/** A usable address of a NIC port. */
-export type Nic = {
-  readonly device: string;
-  readonly port: string;
-  readonly linkLayer: string;
-  readonly interface: string;
-  readonly address: string;
-};
-
 /** The IPv4 addresses of a network interface, which sysfs does not show. */
 export type AddressesOf = (name: string) => readonly string[];
-
-type Binding = { readonly interface: string; readonly address?: string | undefined };
 
 export const DEVICES = 'sys/class/infiniband';
 
@@ -43,48 +40,49 @@ const IPOIB_TYPE = '32';
 export function readDevices(root = '/', addressesOf: AddressesOf = hostAddresses): readonly Device[] {
   const sysfs = sysfsAt(root);
   const open = openDevices(sysfs);
-  const readPort = (device: string, number: string): Port => {
-    const folder = `${DEVICES}/${device}/ports/${number}`;
-    const bindings = bindingsOf(sysfs, folder, addressesOf);
-    const name = bindings.find((binding) => binding.interface !== '')?.interface;
+  return sysfs.list(DEVICES).map((name) => {
+    const folders = sysfs.list(DEVICES, name, 'ports').map((number) => `${DEVICES}/${name}/ports/${number}`);
     return {
-      number: Number(number),
-      state: stateOf(sysfs, folder),
-      linkLayer: sysfs.read(folder, 'link_layer'),
-      rate: sysfs.read(folder, 'rate'),
-      interface: name === undefined ? undefined : { name, mtuBytes: Number(sysfs.read('sys/class/net', name, 'mtu')) },
-      addresses: bindings.flatMap(({ address }) => address ?? []),
+      name,
+      interfaces: [...new Set([...interfacesOf(sysfs, name), ...folders.flatMap((folder) => interfacesOfPort(sysfs, folder))])],
+      ports: folders.map((folder) => readPort(sysfs, folder, addressesOf)),
+      isOpen: open.includes(name),
     };
-  };
-  return sysfs.list(DEVICES).map((name) => ({
-    name,
-    ports: sysfs.list(DEVICES, name, 'ports').map((number) => readPort(name, number)),
-    isOpen: open.includes(name),
-  }));
+  });
 }
 
-/** All IPv4 addresses of the active ports that this process may use. */
-export function readNics(root = '/', addressesOf: AddressesOf = hostAddresses): readonly Nic[] {
-  const sysfs = sysfsAt(root);
-  const open = openDevices(sysfs);
-  const devices = sysfs.list(DEVICES).filter((device) => open.includes(device));
-  return devices.flatMap((device) =>
-    sysfs.list(DEVICES, device, 'ports').flatMap((port) => {
-      const folder = `${DEVICES}/${device}/ports/${port}`;
-      if (stateOf(sysfs, folder) !== 'ACTIVE') return [];
-      const linkLayer = sysfs.read(folder, 'link_layer');
-      return bindingsOf(sysfs, folder, addressesOf).flatMap(({ interface: name, address }) =>
-        address === undefined ? [] : [{ device, port, linkLayer, interface: name, address }],
-      );
-    }),
-  );
+function readPort(sysfs: Sysfs, folder: string, addressesOf: AddressesOf): Port {
+  const linkLayer = sysfs.read(folder, 'link_layer');
+  const bindings = linkLayer === 'InfiniBand' ? infiniBandBindings(sysfs, folder, addressesOf) : roceBindings(sysfs, folder);
+  const [name] = interfacesOfPort(sysfs, folder);
+  return {
+    number: Number(path.basename(folder)),
+    state: sysfs.read(folder, 'state').replace(/^\d+: */, ''),
+    linkLayer,
+    rate: sysfs.read(folder, 'rate'),
+    interface: name === undefined ? undefined : { name, mtuBytes: Number(sysfs.read('sys/class/net', name, 'mtu')) },
+    bindings,
+    addresses: bindings.map(({ address }) => address).filter((address) => isIPv4(address)),
+  };
+}
+
+/** The network interfaces of a device itself. */
+export function interfacesOf(sysfs: Sysfs, device: string): readonly string[] {
+  if (sysfs.has(DEVICES, device, 'device/net')) return sysfs.list(DEVICES, device, 'device/net');
+  // Soft-RoCE has no NIC, only a parent interface.
+  return sysfs.has(DEVICES, device, 'parent') ? [sysfs.read(DEVICES, device, 'parent')] : [];
+}
+
+function interfacesOfPort(sysfs: Sysfs, folder: string): readonly string[] {
+  const inTable = sysfs.list(folder, 'gid_attrs/ndevs').map((index) => sysfs.read(folder, 'gid_attrs/ndevs', index));
+  return [...inTable.filter((name) => name !== ''), ...ipoibInterfaces(sysfs, folder)];
 }
 
 /**
  * The IPoIB interfaces of a port, including those of partitions. Their hardware address ends with the port's GUID, as does its first GID.
  * The device's `net` directory would not tell the ports of one device apart.
  */
-export function ipoibInterfaces(sysfs: Sysfs, portFolder: string): readonly string[] {
+function ipoibInterfaces(sysfs: Sysfs, portFolder: string): readonly string[] {
   const guid = sysfs.read(portFolder, 'gids/0').replaceAll(':', '').slice(-16);
   const isOfPort = (name: string): boolean => sysfs.read('sys/class/net', name, 'address').replaceAll(':', '').endsWith(guid);
   return guid === '' ? [] : sysfs.list('sys/class/net').filter((name) => isIpoib(sysfs, name) && isOfPort(name));
@@ -94,29 +92,24 @@ export function isIpoib(sysfs: Sysfs, name: string): boolean {
   return sysfs.read('sys/class/net', name, 'type') === IPOIB_TYPE;
 }
 
-/** RoCE v2 has a port's addresses in its GID table. InfiniBand has them on its IPoIB interfaces. */
-function bindingsOf(sysfs: Sysfs, folder: string, addressesOf: AddressesOf): readonly Binding[] {
-  if (sysfs.read(folder, 'link_layer') === 'InfiniBand') {
-    return ipoibInterfaces(sysfs, folder).flatMap((name): readonly Binding[] => {
-      const addresses = addressesOf(name);
-      return addresses.length === 0 ? [{ interface: name }] : addresses.map((address) => ({ interface: name, address }));
-    });
-  }
+/** InfiniBand has its IP addresses on IPoIB interfaces. Without them, a port is still reached by its first GID. */
+function infiniBandBindings(sysfs: Sysfs, folder: string, addressesOf: AddressesOf): readonly Binding[] {
+  const ofIpoib = ipoibInterfaces(sysfs, folder).flatMap((name) => addressesOf(name).map((address) => ({ interface: name, address })));
+  return ofIpoib.length > 0 ? ofIpoib : [{ interface: '', address: sysfs.read(folder, 'gids/0') }];
+}
+
+/** RoCE v2 has a port's addresses in its GID table. Unused entries are zero, and link-local ones lead nowhere without a zone. */
+function roceBindings(sysfs: Sysfs, folder: string): readonly Binding[] {
   return sysfs.list(folder, 'gids').flatMap((index) => {
     const gid = sysfs.read(folder, 'gids', index);
-    if (/^[0:]*$/.test(gid)) return [];
-    const isRoutable = sysfs.read(folder, 'gid_attrs/types', index).endsWith('v2');
-    return [{ interface: sysfs.read(folder, 'gid_attrs/ndevs', index), address: isRoutable ? addressIn(gid) : undefined }];
+    if (/^([0:]*$|fe80:)/.test(gid) || !sysfs.read(folder, 'gid_attrs/types', index).endsWith('v2')) return [];
+    return [{ interface: sysfs.read(folder, 'gid_attrs/ndevs', index), address: addressIn(gid) ?? gid }];
   });
 }
 
 function openDevices(sysfs: Sysfs): readonly string[] {
   const files = sysfs.list('sys/class/infiniband_verbs').filter((file) => sysfs.has('dev/infiniband', file));
   return files.map((file) => sysfs.read('sys/class/infiniband_verbs', file, 'ibdev'));
-}
-
-function stateOf(sysfs: Sysfs, folder: string): string {
-  return sysfs.read(folder, 'state').replace(/^\d+: */, '');
 }
 
 /** The IPv4 address that a GID contains. */

@@ -42,7 +42,8 @@ export const Network = Type.Object(
           minItems: 1,
           maxItems: 64,
           nodeKey: 'network.rdma_devices',
-          description: 'RDMA devices or network interfaces to use, such as `mlx5_0`. Defaults to any that has a route to the client.',
+          description:
+            'RDMA devices or network interfaces to use, such as `mlx5_0`. They share the load whatever their speed. Defaults to the fastest that reach the client or node.',
         },
       ),
     ),

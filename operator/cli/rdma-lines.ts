@@ -9,10 +9,11 @@ import { describeRdma } from '../plan/health/rdma.ts';
  */
 export function rdmaLines(nodes: readonly Pick<NodeReport, 'name' | 'rdma'>[]): string[] {
   const known = nodes.flatMap(({ name, rdma }) => (rdma === null ? [] : [{ name, rdma }]));
-  if (!known.some(({ rdma }) => rdma.loaded || rdma.declined.length > 0)) return [];
-  const devices = known.map(({ name, rdma: { loaded, reason, devices: all } }) => {
-    const nics = all.filter(({ provider }) => provider.startsWith('verbs'));
-    return `${name} RDMA: ${describeRdma({ reason: loaded ? `no NIC, software only (${reason})` : reason, devices: nics })}`;
+  if (!known.some(({ rdma }) => rdma.loaded || rdma.uses !== undefined || rdma.declined.length > 0)) return [];
+  const devices = known.map(({ name, rdma }) => {
+    const reason = rdma.loaded ? `no NIC, software only (${rdma.reason})` : rdma.reason;
+    const nics = rdma.devices.filter(({ provider }) => provider.startsWith('verbs'));
+    return `${name} RDMA: ${describeRdma({ ...rdma, reason, devices: nics })}`;
   });
   const declined = known.flatMap(({ name, rdma }) =>
     rdma.declined.map(({ reason, requests }) => `${name} RDMA: declined for ${count(requests, 'request')} since its start: ${reason}`),

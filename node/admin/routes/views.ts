@@ -56,7 +56,7 @@ export function addViewRoutes(server: TypedServer, state: NodeState): void {
         node: { id: config.node.id, name: config.node.name },
         version: state.version,
         engine: { kind: status.engineKind, reason: status.engineReason },
-        rdma: viewRdma(status.rdma),
+        rdma: viewRdma(status.rdma, state.nicUses?.()),
         ...(state.network && { network: state.network() }),
         cores: status.cores,
         ...(recommended > config.io.memory_bytes && { recommendedMemoryBytes: recommended }),
@@ -166,7 +166,7 @@ export function addViewRoutes(server: TypedServer, state: NodeState): void {
   });
 }
 
-function viewRdma({ loaded, reason, devices, reasons }: RdmaStatus): RdmaView {
+function viewRdma({ loaded, reason, devices, reasons }: RdmaStatus, uses: string | undefined): RdmaView {
   return {
     loaded,
     reason,
@@ -174,6 +174,7 @@ function viewRdma({ loaded, reason, devices, reasons }: RdmaStatus): RdmaView {
     devices: devices
       .toSorted((left, right) => Number(isNic(right)) - Number(isNic(left)))
       .map(({ name, provider, endpoints }) => ({ name, provider, endpoints })),
+    ...(uses !== undefined && { uses }),
     declined: reasons.map(({ name, value }) => ({ reason: name, requests: value })),
     frames: [...readFrames()],
   };

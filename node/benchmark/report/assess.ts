@@ -1,8 +1,8 @@
 /** Turns the measurements of a benchmark into its report, which is also its JSON. Pure. */
 import { count } from '../../text/count.ts';
+import { firstFew } from '../../text/first-few.ts';
 import type { Profile } from '../contract.ts';
 import { type Core, coresOf, describeCores, isSaturated, percent } from '../cores.ts';
-import { firstFew } from '../first-few.ts';
 import { type Limit, limitOf, type Platform } from '../limits.ts';
 import { dataBytesOf, highest, isSmall, type Measurement, nodeRates, secondsOf, sumOf, type Totals, totalsOf } from '../measurement.ts';
 import type { Absent } from '../members.ts';

@@ -2,22 +2,30 @@
 import { DEFAULT_MEMORY_BYTES } from '../../config/defaults.ts';
 import { memoryShortage, mostCores, type NodeShape, neededValue } from '../../config/memory-need.ts';
 import type { FabricTools } from '../../engine/addon.ts';
+import { isAllowed } from '../../rdma/device-names.ts';
 import { lockShortage } from '../../rdma/locked-memory.ts';
+import { isUsable, listNics, type Nic } from '../../rdma/nics.ts';
 import type { Device, Port } from '../../rdma/ports.ts';
+import { firstFew } from '../../text/first-few.ts';
 import { type Machine, RDMA_MODULES } from './devices.ts';
 import type { OtherNode } from './others.ts';
 
 export type Finding = {
-  /** `stops`: RDMA is unavailable. `slows`: RDMA works, but degraded. `excludes`: one device is unusable, while others work. */
-  readonly kind: 'stops' | 'slows' | 'excludes';
+  /**
+   * `stops`: RDMA is unavailable. `slows`: RDMA works, but degraded. `excludes`: one device is unusable, while others work. `limits`: a
+   * device serves clients, but not other nodes.
+   */
+  readonly kind: 'stops' | 'slows' | 'excludes' | 'limits';
   readonly what: string;
   readonly remedy: string;
 };
 
 /** What the node of this machine is configured to do, as far as that is known. */
 export type Requirements = {
-  /** Devices that may be used; none: any. */
+  /** Devices or interfaces that may be used; none: any. */
   readonly devices: readonly string[];
+  /** Whether RDMA between nodes is turned off. */
+  readonly areLinksOff?: boolean;
   readonly others: readonly OtherNode[];
   /** Absent: the defaults of `[io]`. */
   readonly memoryBytes?: number;
@@ -51,10 +59,10 @@ export function diagnoseHost(machine: Machine, tools: FabricTools, requirements:
   // Hosts have uncabled ports, and a pod gets only some devices. Neither is a fault while one device works.
   const kind = usable.length > 0 ? 'excludes' : 'stops';
   for (const device of machine.devices) {
-    if (isAllowed(device, requirements))
+    if (isAllowed(device, requirements.devices))
       findings.push(...diagnoseDevice(device, machine).map((finding) => ({ kind, ...finding }) as const));
   }
-  if (!machine.devices.some((device) => isAllowed(device, requirements)))
+  if (!machine.devices.some((device) => isAllowed(device, requirements.devices)))
     stops(
       `network.rdma_devices allows only ${requirements.devices.join(', ')}, and there is no such device`,
       `name one of ${machine.devices.map(({ name }) => name).join(', ')}`,
@@ -67,16 +75,19 @@ export function diagnoseHost(machine: Machine, tools: FabricTools, requirements:
       'libfabric finds none of these devices',
       'install the userspace driver of the NIC: ibverbs-providers (Debian, Ubuntu), libibverbs (RHEL)',
     );
-  return [...findings, ...diagnoseBudget(machine, usable.length, requirements), ...diagnoseMtus(usable, requirements.others)];
+  const nics = listNics(machine.devices, requirements.devices);
+  return [
+    ...findings,
+    ...(requirements.areLinksOff === true ? [] : nics.flatMap((nic) => diagnoseClientsOnly(nic, requirements))),
+    ...diagnoseBudget(machine, usable.length, requirements),
+    ...diagnoseMtus(nics, requirements.others),
+  ];
 }
 
 /** Devices that a node here can use. */
 export function usableDevices({ devices }: Machine, requirements: Requirements = NO_REQUIREMENTS): readonly Device[] {
-  return devices.filter((device) => isAllowed(device, requirements) && device.isOpen && device.ports.some(isUsable));
-}
-
-function isAllowed({ name }: Device, { devices }: Requirements): boolean {
-  return devices.length === 0 || devices.includes(name);
+  const nics = listNics(devices, requirements.devices);
+  return devices.filter(({ name }) => nics.some(({ device }) => device === name));
 }
 
 function withoutDevices({ idle, inPod }: Machine): readonly Finding[] {
@@ -95,10 +106,6 @@ function withoutDevices({ idle, inPod }: Machine): readonly Finding[] {
   return [{ kind: 'stops', what: 'this host has no RDMA device', remedy }];
 }
 
-function isUsable(port: Port): boolean {
-  return port.state === 'ACTIVE' && ['InfiniBand', 'Ethernet'].includes(port.linkLayer) && port.addresses.length > 0;
-}
-
 function diagnoseDevice({ name, ports, isOpen }: Device, { inPod }: Machine): readonly Omit<Finding, 'kind'>[] {
   if (ports.length === 0) return [{ what: `${name} has no port`, remedy: 'look for errors of its driver in dmesg' }];
   if (!isOpen)
@@ -112,7 +119,6 @@ function diagnoseDevice({ name, ports, isOpen }: Device, { inPod }: Machine): re
     const where = ports.length === 1 ? name : `${name}, port ${port.number},`;
     if (port.state !== 'ACTIVE') return [{ what: `${where} is ${port.state}`, remedy: fixForState(port) }];
     if (isUsable(port)) return [];
-    if (port.linkLayer === 'InfiniBand') return [diagnoseIpoib(where, port)];
     if (port.linkLayer !== 'Ethernet')
       return [{ what: `${where} is neither InfiniBand nor RoCE`, remedy: 'use an InfiniBand or RoCE NIC; EFA is not supported' }];
     return [
@@ -124,14 +130,22 @@ function diagnoseDevice({ name, ports, isOpen }: Device, { inPod }: Machine): re
   });
 }
 
-/** libfabric establishes InfiniBand connections by IP address, although the data does not pass through IPoIB. */
-function diagnoseIpoib(where: string, { interface: of }: Port): Omit<Finding, 'kind'> {
-  if (of === undefined)
-    return { what: `${where} has no IPoIB interface`, remedy: 'on the host: modprobe ib_ipoib, and assign the interface an IPv4 address' };
-  return {
-    what: `${where} has no IPv4 address on its IPoIB interface, or the interface is down`,
-    remedy: `ip address add ADDRESS/BITS dev ${of.name}; ip link set ${of.name} up`,
-  };
+function diagnoseClientsOnly({ device, port, link }: Nic, { devices: names }: Requirements): readonly Finding[] {
+  if (link !== undefined) return [];
+  const limits = (cause: string, remedy: string): readonly Finding[] => [
+    { kind: 'limits', what: `${device} port ${port.number} ${cause}`, remedy: `to use it between nodes: ${remedy}` },
+  ];
+  if (port.addresses.length > 0)
+    return limits(
+      names.length > 0 ? 'has its address on an interface that is not named' : 'is RoCE, and nodes prefer InfiniBand of the same speed',
+      `name ${device} in network.rdma_devices`,
+    );
+  // Nodes connect to each other by IP address, although the data does not pass through IPoIB.
+  const consequence = 'so it serves only clients that have none either';
+  if (port.interface === undefined)
+    return limits(`has no IPoIB interface, ${consequence}`, 'on the host, modprobe ib_ipoib, and assign the interface an IPv4 address');
+  const { name } = port.interface;
+  return limits(`has no IPv4 address on ${name}, ${consequence}`, `ip address add ADDRESS/BITS dev ${name}; ip link set ${name} up`);
 }
 
 function diagnoseLockLimit(machine: Machine, devices: number, requirements: Requirements): readonly Finding[] {
@@ -159,9 +173,8 @@ function fixForState({ state, linkLayer, interface: of }: Port): string {
 }
 
 /** Reports MTUs of RoCE that are small, or differ between this node and others. On InfiniBand, the subnet manager negotiates them. */
-function diagnoseMtus(usable: readonly Device[], others: readonly OtherNode[]): readonly Finding[] {
-  const roce = usable.flatMap(({ ports }) => ports.filter((port) => isUsable(port) && port.linkLayer === 'Ethernet'));
-  const own = roce.flatMap(({ interface: of }) => of ?? []);
+function diagnoseMtus(nics: readonly Nic[], others: readonly OtherNode[]): readonly Finding[] {
+  const own = nics.flatMap(({ port }) => (port.linkLayer === 'Ethernet' ? (port.interface ?? []) : []));
   const small = own.filter(({ mtuBytes }) => mtuBytes < FULL_FRAME_BYTES);
   const findings = small.map(({ name, mtuBytes }): Finding => {
     const remedy = `ip link set ${name} mtu 9000, on all nodes and switches`;
@@ -175,7 +188,7 @@ function diagnoseMtus(usable: readonly Device[], others: readonly OtherNode[]): 
   ];
   const sizes = [...Map.groupBy(places, ({ mtuBytes }) => mtuBytes)].toSorted(([left], [right]) => left - right);
   if (own.length === 0 || sizes.length < 2) return findings;
-  const described = sizes.map(([mtuBytes, of]) => `${mtuBytes} bytes (${namesOf(of.map(({ place }) => place))})`);
+  const described = sizes.map(([mtuBytes, of]) => `${mtuBytes} bytes (${firstFew(of.map(({ place }) => place))})`);
   return [
     ...findings,
     {
@@ -184,9 +197,4 @@ function diagnoseMtus(usable: readonly Device[], others: readonly OtherNode[]): 
       remedy: 'set the same MTU on all interfaces and switches, preferably 9000; otherwise large transfers hang',
     },
   ];
-}
-
-function namesOf(places: readonly string[]): string {
-  const shown = places.slice(0, 3).join(', ');
-  return places.length > 3 ? `${shown} and ${places.length - 3} more` : shown;
 }

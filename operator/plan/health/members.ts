@@ -109,7 +109,7 @@ export function describeMember(observed: ObservedMember): MemberStatus {
     ...(pod === undefined ? {} : { podName: pod.name, revision: pod.revision }),
     ...(answer?.config === undefined ? {} : { configHash: answer.config.hash }),
     ...(answer?.info === undefined ? {} : { engine: answer.info.engine.kind }),
-    ...(answer?.info?.rdma === undefined ? {} : { rdma: describeRdma(answer.info.rdma).slice(0, 256) }),
+    ...(answer?.info?.rdma === undefined ? {} : { rdma: describeRdma(answer.info.rdma, 256) }),
     ...(progress === undefined ? {} : { healing: progress }),
   };
 }

@@ -4,7 +4,15 @@ import { type TestContext, test } from 'node:test';
 import { describeQos, diagnoseQos, type PortQos, readQos } from '../../../node/cli/fabric/qos.ts';
 import { type Files, writeTree } from '../rdma/sysfs-tree.ts';
 
-const port = { number: 1, state: 'ACTIVE', linkLayer: 'Ethernet', rate: '', interface: { name: 'eth1', mtuBytes: 9000 }, addresses: [] };
+const port = {
+  number: 1,
+  state: 'ACTIVE',
+  linkLayer: 'Ethernet',
+  rate: '',
+  interface: { name: 'eth1', mtuBytes: 9000 },
+  bindings: [],
+  addresses: [],
+};
 const PRIORITIES = [0, 1, 2, 3, 4, 5, 6, 7];
 
 /** The output of `dcb pfc show`. */
@@ -19,7 +27,7 @@ function ecnOn(...enabled: readonly number[]): Files {
 }
 
 function qosOf(t: TestContext, files: Files, dcb: { readonly pfc?: string; readonly app?: string } = {}): PortQos {
-  const devices = [{ name: 'mlx5_0', isOpen: true, ports: [port, { ...port, number: 2, linkLayer: 'InfiniBand' }] }];
+  const devices = [{ name: 'mlx5_0', interfaces: [], isOpen: true, ports: [port, { ...port, number: 2, linkLayer: 'InfiniBand' }] }];
   const [only, ...others] = readQos(devices, writeTree(t, files), (...words) => (words.includes('pfc') ? dcb.pfc : dcb.app) ?? '');
   assert.ok(only !== undefined && others.length === 0, 'InfiniBand is lossless without these settings');
   return only;

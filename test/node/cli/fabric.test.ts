@@ -21,9 +21,10 @@ const port = {
   linkLayer: 'Ethernet',
   rate: '400 Gb/sec (4X NDR)',
   interface: { name: 'eth1', mtuBytes: 9000 },
+  bindings: [{ interface: 'eth1', address: '10.0.0.1' }],
   addresses: ['10.0.0.1'],
 };
-const device = { name: 'mlx5_0', ports: [port], isOpen: true };
+const device = { name: 'mlx5_0', interfaces: ['eth1'], ports: [port], isOpen: true };
 const sound: Machine = { devices: [device], idle: [], hasConnections: true, lockedBytes: undefined, mayLock: false, inPod: false };
 
 test('a machine with a RoCE NIC is read as it is', (t) => {
@@ -51,7 +52,7 @@ test('a machine with a RoCE NIC is read as it is', (t) => {
   assert.deepEqual(diagnoseHost(readMachine(root), tools), []);
 });
 
-test('InfiniBand needs an IPoIB interface with an address, whose MTU does not matter', (t) => {
+test('InfiniBand serves only clients without an address on an IPoIB interface, whose MTU does not matter', (t) => {
   const findings = (files: Files, addresses: readonly string[]): string =>
     diagnoseHost(
       readMachine(writeTree(t, { ...infiniBandPort(1), ...files }), () => addresses),
@@ -59,8 +60,11 @@ test('InfiniBand needs an IPoIB interface with an address, whose MTU does not ma
     )
       .map(({ kind, what, remedy }) => `${kind}: ${what}: ${remedy}`)
       .join('\n');
-  assert.match(findings({}, []), /^stops: mlx5_0 has no IPoIB interface: on the host: modprobe ib_ipoib.*$/);
-  assert.match(findings(ipoibInterface('ib0', 1), []), /^stops: mlx5_0 has no IPv4 address .*: ip address add ADDRESS\/BITS dev ib0.*$/);
+  assert.match(findings({}, []), /^limits: mlx5_0 port 1 has no IPoIB interface, so it serves only clients.* modprobe ib_ipoib.*$/);
+  assert.match(
+    findings(ipoibInterface('ib0', 1), []),
+    /^limits: mlx5_0 port 1 has no IPv4 address .*: ip address add ADDRESS\/BITS dev ib0.*$/,
+  );
   assert.equal(findings(ipoibInterface('ib0', 1), ['10.9.0.7']), '');
 });
 
@@ -121,7 +125,7 @@ const mistakes: readonly (readonly [string, Partial<Machine>, RegExp])[] = [
     /opensm/,
   ],
   ['a card of another kind', { devices: [{ ...device, ports: [{ ...port, linkLayer: 'Unknown' }] }] }, /EFA is not supported/],
-  ['no address', { devices: [{ ...device, ports: [{ ...port, addresses: [] }] }] }, /ip address add .* dev eth1/],
+  ['no address', { devices: [{ ...device, ports: [{ ...port, bindings: [], addresses: [] }] }] }, /ip address add .* dev eth1/],
   ['no connections', { hasConnections: false }, /modprobe rdma_ucm/],
   ['little memory that may be locked', { lockedBytes: 65_536 }, /ulimit -l unlimited/],
   ['small frames', { devices: [{ ...device, ports: [{ ...port, interface: { name: 'eth1', mtuBytes: 1500 } }] }] }, /mtu 9000/],

@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { TestContext } from 'node:test';
+import { type Device, readDevices } from '../../../node/rdma/ports.ts';
 
 export type Files = Readonly<Record<string, string>>;
 
@@ -47,5 +48,44 @@ export function ipoibInterface(name: string, port: number): Files {
     [`sys/class/net/${name}/type`]: '32\n',
     [`sys/class/net/${name}/mtu`]: '2044\n',
     [`sys/class/net/${name}/address`]: `00:00:10:49:fe:80:00:00:00:00:00:00:a0:88:c2:03:00:4a:1b:0${port}\n`,
+  };
+}
+
+/** The device mlx5_INDEX with one active port, whose interface is ethINDEX or ibINDEX. */
+export type SampleNic = { readonly gbps: number; readonly address?: string; readonly isInfiniBand?: boolean };
+
+export function nicFiles(nics: readonly SampleNic[]): Files {
+  return Object.fromEntries(nics.flatMap((nic, index) => Object.entries(filesOfNic(nic, index))));
+}
+
+export function sampleDevices(t: TestContext, nics: readonly SampleNic[], more: Files = {}): readonly Device[] {
+  const addressesOf = (name: string): readonly string[] => [nics[Number(name.slice('ib'.length))]?.address ?? []].flat();
+  return readDevices(writeTree(t, { ...nicFiles(nics), ...more }), addressesOf);
+}
+
+function filesOfNic({ gbps, address, isInfiniBand = false }: SampleNic, index: number): Files {
+  const at = `sys/class/infiniband/mlx5_${index}/ports/1`;
+  const guid = `a088:c203:004a:${String(index).padStart(4, '0')}`;
+  const port = {
+    ...deviceFiles(index),
+    [`${at}/state`]: '4: ACTIVE\n',
+    [`${at}/link_layer`]: isInfiniBand ? 'InfiniBand\n' : 'Ethernet\n',
+    [`${at}/rate`]: `${gbps} Gb/sec\n`,
+    [`${at}/gids/0`]: `fe80:0000:0000:0000:${guid}\n`,
+  };
+  if (address === undefined) return port;
+  if (isInfiniBand) return { ...port, [`sys/class/net/ib${index}/type`]: '32\n', [`sys/class/net/ib${index}/address`]: `${guid}\n` };
+  return { ...port, ...roceAddress(index, { entry: 1, name: `eth${index}`, address }) };
+}
+
+/** An entry in the GID table of mlx5_INDEX. An IPv6 address must be written in full. */
+export function roceAddress(index: number, { entry, name, address }: { entry: number; name: string; address: string }): Files {
+  const at = `sys/class/infiniband/mlx5_${index}/ports/1`;
+  const hex = Buffer.from(address.split('.').map(Number)).toString('hex');
+  return {
+    [`${at}/gids/${entry}`]: address.includes(':') ? address : `0000:0000:0000:0000:0000:ffff:${hex.slice(0, 4)}:${hex.slice(4)}\n`,
+    [`${at}/gid_attrs/types/${entry}`]: 'RoCE v2\n',
+    [`${at}/gid_attrs/ndevs/${entry}`]: `${name}\n`,
+    [`sys/class/net/${name}/mtu`]: '9000\n',
   };
 }

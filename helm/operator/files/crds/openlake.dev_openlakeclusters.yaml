@@ -550,7 +550,7 @@ spec:
                         maxLength: 63
                       minItems: 1
                       maxItems: 64
-                      description: RDMA devices or network interfaces to use, such as `mlx5_0`. Defaults to any that has a route to the client.
+                      description: RDMA devices or network interfaces to use, such as `mlx5_0`. They share the load whatever their speed. Defaults to the fastest that reach the client or node.
                     rdmaClientNetworks:
                       type: array
                       items:

@@ -18,7 +18,7 @@ function propertiesOf(details: Details): (readonly [string, string])[] {
     ['Uptime', formatDuration(details.uptimeSeconds)],
     ['I/O engine', `${details.ioEngine} on ${countOf(details.cores, 'core')}`],
     ['Throughput', `${formatBytes(details.readBytesPerSecond)}/s read, ${formatBytes(details.writeBytesPerSecond)}/s written`],
-    ['RDMA', `${RDMA_STATES[rdma.state]}${devices}\n${rdma.reason}`.trim()],
+    ['RDMA', [`${RDMA_STATES[rdma.state]}${devices}`, rdma.reason, rdma.uses ?? ''].join('\n').trim()],
     ['TLS for S3', TLS_MODES[details.s3Tls]],
     ['TLS for peers', TLS_MODES[details.peerTls]],
     ...(expiresMs === null ? [] : [['Certificate expiry', formatTime(expiresMs)] as const]),

@@ -19,3 +19,10 @@ test('devices are named with the way in which they are used, or the reason why t
   assert.equal(seen(), 'why');
   assert.equal(describeRdma({ reason: 'of another release' }), 'of another release');
 });
+
+test('what the NICs are used for is kept if the list of devices is cut', () => {
+  const devices = Array.from({ length: 32 }, (_, index) => ({ name: `mlx5_${index}`, provider: 'verbs;ofi_rxm', endpoints: 0 }));
+  const uses = 'nodes use TCP among themselves';
+  assert.equal(describeRdma({ reason: 'not requested yet', uses }), `not requested yet; ${uses}`);
+  assert.equal(describeRdma({ devices, uses }, 46), `mlx5_0 (verbs); ${uses}`);
+});
