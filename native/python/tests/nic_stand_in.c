@@ -19,6 +19,7 @@
 #include <rdma/fi_endpoint.h>
 #include <rdma/fi_errno.h>
 #include <rdma/fi_rma.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -42,12 +43,27 @@ int minor_version = 20, has_dma_buf = 1, has_hmem = 1, has_peer_memory = 1;
 int dma_buf_regions, peer_memory_regions;
 
 static const char *redirect(const char *path, char *room) {
-  if (strstr(path, "/sys/class/infiniband") != path && strstr(path, "/sys/bus/pci/devices/ffff") != path) return path;
+  int is_of_nic = strstr(path, "/sys/class/infiniband") == path || strstr(path, "/dev/infiniband") == path;
+  if (!is_of_nic && strstr(path, "/sys/bus/pci/devices/ffff") != path) return path;
   snprintf(room, PATH_MAX, "%s%s", ROOT, path);
   return room;
 }
 
 DIR *opendir(const char *path) { char room[PATH_MAX]; return NEXT(opendir)(redirect(path, room)); }
+int access(const char *path, int mode) { char room[PATH_MAX]; return NEXT(access)(redirect(path, room), mode); }
+int scandir64(const char *path, struct dirent64 ***found, int (*filter)(const struct dirent64 *),
+              int (*compare)(const struct dirent64 **, const struct dirent64 **)) {
+  char room[PATH_MAX];
+  return NEXT(scandir64)(redirect(path, room), found, filter, compare);
+}
+int open64(const char *path, int flags, ...) {
+  char room[PATH_MAX];
+  va_list rest;
+  va_start(rest, flags);
+  mode_t mode = flags & O_CREAT || (flags & O_TMPFILE) == O_TMPFILE ? va_arg(rest, mode_t) : 0;
+  va_end(rest);
+  return NEXT(open64)(redirect(path, room), flags, mode);
+}
 char *realpath(const char *path, char *result) { char room[PATH_MAX]; return NEXT(realpath)(redirect(path, room), result); }
 
 /* The addresses of the NICs only name them: fi_getinfo replaces them, so nothing is bound or sent to them. */
@@ -59,7 +75,7 @@ int getifaddrs(struct ifaddrs **first) {
   for (int index = 0; index <= NICS; index++) {
     list[index].address = (struct sockaddr_in){AF_INET, 0, {inet_addr(ADDRESSES[index])}};
     list[index].mask = (struct sockaddr_in){AF_INET, 0, {inet_addr("255.255.255.0")}};
-    list[index].entry = (struct ifaddrs){index < NICS ? &list[index + 1].entry : NULL, (char *)NAMES[index], IFF_UP,
+    list[index].entry = (struct ifaddrs){index < NICS ? &list[index + 1].entry : NULL, (char *)NAMES[index], IFF_UP | IFF_RUNNING,
                                          (void *)&list[index].address, (void *)&list[index].mask};
   }
   *first = &list->entry;

@@ -33,3 +33,22 @@ def build_host(folder):
     fabric = compile_library(folder / "libfabric.so.1", "nic_stand_in.c", f'-DROOT="{folder}"', f'-DREAL_LIBRARY="{real}"', driver, "-ldl")
     # Its soname is enough for dlopen. By its file name, the client would take it for a libfabric that another library has loaded.
     return f"{driver}:{fabric.rename(folder / 'nic-stand-in.so')}"
+
+
+def add_ports(folder, rates_gbps):
+    """Gives each NIC of `build_host` a RoCE port and a device file, so that the control plane finds it too."""
+    files = {"dev/infiniband/rdma_cm": ""}
+    for index, rate in enumerate(rates_gbps):
+        port = {
+            "state": "4: ACTIVE",
+            "link_layer": "Ethernet",
+            "rate": f"{rate} Gb/sec",
+            "gids/0": f"0000:0000:0000:0000:0000:ffff:c000:020{index + 1}",
+            "gid_attrs/types/0": "RoCE v2",
+            "gid_attrs/ndevs/0": f"nic{index}",
+        }
+        files |= {f"sys/class/infiniband/nic{index}/ports/1/{name}": text for name, text in port.items()}
+        files |= {f"sys/class/infiniband_verbs/uverbs{index}/ibdev": f"nic{index}", f"dev/infiniband/uverbs{index}": ""}
+    for name, text in files.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_text(f"{text}\n")
