@@ -9,6 +9,10 @@ use std::time::Duration;
 const LONGEST_WAIT_SECONDS: f64 = 0.25;
 const SHORTEST_WAIT_SECONDS: f64 = 0.001;
 
+/// A reservation takes at most this many tokens in one turn: the bytes of a block, which is the least that a download asks for.
+/// Transfers thus share a limit equally, however much each reserves. The allocator also sees a steady rate.
+const TURN_TOKENS: u64 = 128 << 10;
+
 /// What a limit counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Unit {
@@ -92,12 +96,16 @@ impl Limiter {
     }
 
     pub fn reserve(self: &Arc<Self>, unit: Unit, amount: u64, now: Instant) -> Reservation {
+        let turn_tokens = amount.min(TURN_TOKENS);
+        let later_tokens = amount - turn_tokens;
+        let mut tokens = self.tokens(unit);
+        tokens.expect(later_tokens);
         Reservation {
-            position: self.tokens(unit).reserve(amount, now),
+            position: tokens.reserve(turn_tokens, now),
             limiter: self.clone(),
             unit,
-            amount,
-            is_due: false,
+            turn_tokens,
+            later_tokens,
         }
     }
 
@@ -111,26 +119,39 @@ impl Limiter {
     }
 }
 
-/// Tokens that become due in FIFO order. If it is dropped before that, they are returned.
+/// Tokens that become due in turns with other reservations. If it is dropped, those that are not due are returned.
 pub struct Reservation {
     limiter: Arc<Limiter>,
     unit: Unit,
-    amount: u64,
+    /// Those of the current turn, which are due at `position`. Zero after the last turn.
+    turn_tokens: u64,
     position: f64,
-    is_due: bool,
+    later_tokens: u64,
 }
 
 impl Reservation {
     /// How long to wait before asking again. `None`: the tokens are due.
     pub fn delay(&mut self, now: Instant) -> Option<Duration> {
-        let seconds = self.limiter.tokens(self.unit).seconds_until(self.position, now);
-        self.is_due = seconds == 0.0;
-        (!self.is_due).then(|| Duration::from_secs_f64(seconds.clamp(SHORTEST_WAIT_SECONDS, LONGEST_WAIT_SECONDS)))
+        let mut tokens = self.limiter.tokens(self.unit);
+        while self.turn_tokens > 0 {
+            let seconds = tokens.seconds_until(self.position, now);
+            if seconds > 0.0 {
+                return Some(Duration::from_secs_f64(seconds.clamp(SHORTEST_WAIT_SECONDS, LONGEST_WAIT_SECONDS)));
+            }
+            tokens.settle(self.turn_tokens, true);
+            self.turn_tokens = self.later_tokens.min(TURN_TOKENS);
+            self.later_tokens -= self.turn_tokens;
+            tokens.cancel_expected(self.turn_tokens);
+            self.position = tokens.reserve(self.turn_tokens, now);
+        }
+        None
     }
 }
 
 impl Drop for Reservation {
     fn drop(&mut self) {
-        self.limiter.tokens(self.unit).settle(self.amount, self.is_due);
+        let mut tokens = self.limiter.tokens(self.unit);
+        tokens.settle(self.turn_tokens, false);
+        tokens.cancel_expected(self.later_tokens);
     }
 }

@@ -48,6 +48,8 @@ pub(crate) struct TokenBucket {
     used: u64,
     /// Tokens that were charged, and have not been reported as used yet.
     charged: u64,
+    /// Tokens that waiting reservations will take in later turns.
+    expected: u64,
     is_throttled: bool,
 }
 
@@ -61,6 +63,7 @@ impl TokenBucket {
             refilled_at: Instant(0),
             used: 0,
             charged: 0,
+            expected: 0,
             is_throttled: false,
         }
     }
@@ -120,6 +123,16 @@ impl TokenBucket {
         self.refilled - self.balance
     }
 
+    /// Counts tokens for the backlog that will be reserved later.
+    pub fn expect(&mut self, tokens: u64) {
+        self.expected += tokens;
+    }
+
+    /// Reverses [`TokenBucket::expect`].
+    pub fn cancel_expected(&mut self, tokens: u64) {
+        self.expected -= tokens;
+    }
+
     /// The seconds until a position is due at the present rate; zero if it is.
     pub fn seconds_until(&mut self, position: f64, now: Instant) -> f64 {
         self.refill(now);
@@ -139,12 +152,12 @@ impl TokenBucket {
     }
 
     pub fn has_debt(&self) -> bool {
-        self.balance < 0.0
+        self.balance < self.expected as f64
     }
 
     pub fn has_backlog(&mut self, now: Instant) -> bool {
         self.refill(now);
-        -self.balance > self.backlog_limit()
+        self.expected as f64 - self.balance > self.backlog_limit()
     }
 
     /// The demand since the last call, if there was any.

@@ -15,9 +15,6 @@ use std::time::Duration;
 /// A transfer is counted whenever it has moved this much, so that a long one shows while it runs.
 const COUNT_EVERY_BYTES: u64 = 256 << 10;
 
-/// Bytes are reserved in steps of this size. Each is reported as used when it is due, so the allocator sees a steady rate.
-const RESERVATION_BYTES: u64 = 256 << 10;
-
 /// What an upload reserves as soon as it is admitted, so that those which arrive with it find its backlog: most of a stripe.
 const FIRST_UPLOAD_BYTES: u64 = 1 << 20;
 
@@ -73,10 +70,9 @@ impl MeteredRequest {
     /// Reserves the bytes that have moved and `ahead_bytes` more, as far as they are not reserved yet.
     fn reserve_bytes(&mut self, ahead_bytes: u64, now: Instant) {
         let end = self.moved_bytes + ahead_bytes;
-        while self.reserved_bytes < end {
-            let step = RESERVATION_BYTES.min(end - self.reserved_bytes);
-            self.reserve(Unit::Bytes, step, now);
-            self.reserved_bytes += step;
+        if self.reserved_bytes < end {
+            self.reserve(Unit::Bytes, end - self.reserved_bytes, now);
+            self.reserved_bytes = end;
         }
     }
 
@@ -211,16 +207,12 @@ impl Meter {
         let began = self.runtime.now();
         reserve(request, began);
         let mut pending = std::mem::take(&mut request.pending);
-        pending.retain_mut(|reservation| reservation.delay(began).is_some());
-        if pending.is_empty() {
-            return None;
-        }
+        let mut delay = Some(shortest_delay(&mut pending, began)?);
         let meter = self.clone();
         let wait = async move {
-            for mut reservation in pending {
-                while let Some(delay) = reservation.delay(meter.runtime.now()) {
-                    meter.runtime.sleep(delay).await;
-                }
+            while let Some(duration) = delay {
+                meter.runtime.sleep(duration).await;
+                delay = shortest_delay(&mut pending, meter.runtime.now());
             }
             meter.request.borrow_mut().paced += meter.runtime.now().since(began);
         };
@@ -245,6 +237,11 @@ impl Meter {
             self.tally.add(request.subjects(), load);
         }
     }
+}
+
+/// Lets all reservations take their turns, so that the waits for a user's and a bucket's limit overlap. `None`: all are due.
+fn shortest_delay(reservations: &mut [Reservation], now: Instant) -> Option<Duration> {
+    reservations.iter_mut().filter_map(|reservation| reservation.delay(now)).min()
 }
 
 impl UploadLimits for Meter {

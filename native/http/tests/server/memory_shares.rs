@@ -168,3 +168,23 @@ fn a_download_that_pauses_for_its_limit_reads_little_twice() {
         assert!(calls < 3 * blocks, "{calls} calls for {blocks} blocks");
     });
 }
+
+#[test]
+fn a_download_gets_as_much_of_a_byte_limit_as_each_upload() {
+    with_small_core(async |node| {
+        add_role(&node, "team", "bytes-per-second 1048576\n").await;
+        let (small, large) = (content(6 * MIB), content(16 * MIB));
+        node.ask(Ask::new("PUT", "/bucket/small").body(&small)).await;
+        let uploads = (0..2).map(|_| ask_as(&node, "team", Ask::new("PUT", "/bucket/large").body(&large), usize::MAX));
+        let download = async {
+            node.runtime.sleep(3 * SECOND).await;
+            let began = node.runtime.now();
+            assert!(ask_as(&node, "team", Ask::new("GET", "/bucket/small"), usize::MAX).await.body == small);
+            node.runtime.now().since(began)
+        };
+        let (uploads, took) = futures_util::join!(join_all(uploads), download);
+        assert!(uploads.iter().all(|answer| answer.status == 200));
+        // With a third of the limit, it takes 18 s.
+        assert!(took < 22 * SECOND, "{took:?}");
+    });
+}
