@@ -1408,6 +1408,14 @@ export type NativeEngine = {
   completeUpload(call: number, bucket: string, key: string, upload: string, parts: readonly RawPart[], condition: RawCondition): void;
   /** Aborts an upload. */
   abortUpload(call: number, bucket: string, key: string, upload: string): void;
+  /** Creates a bucket whose record has a token until `endCreation`. With `cache`, it is a cache bucket. */
+  beginCreation(call: number, bucket: string, cache: RawCache | undefined | null, token: string): void;
+  /** Whether a bucket has this token. */
+  hasCreationToken(call: number, bucket: string, token: string): void;
+  /** Gives a bucket a setting, unless it has that already. The flag is false if it does not have this token. */
+  addCreationSetting(call: number, bucket: string, token: string, name: string, text: string): void;
+  /** Removes this token of a bucket, or any if none is given. */
+  endCreation(call: number, bucket: string, token?: string | undefined | null): void;
   /** Makes every reachable node refuse the signer whose record is `bucket`. The flag is false if nothing was stored. */
   revokeSigner(call: number, bucket: string, isDeletion: boolean): void;
   /** The revocations that are not complete. Without `isForced`, the drives are asked only if this node expects one. */

@@ -6,6 +6,7 @@
  */
 import type { NativeEngine, RawCache, RawCompletion, RawCondition, RawHead, RawQuery, Usage } from './addon.ts';
 import { type Calls, present } from './calls.ts';
+import { type CreationPrimitives, creationPrimitives } from './creations.ts';
 import { type LinkPrimitives, linkPrimitives } from './links.ts';
 import { type ChecksumKind, checksumKindHeaders, type ListPage, readChecksumKind, readListPage } from './list-page.ts';
 import { type RevocationPrimitives, revocationPrimitives } from './revocations.ts';
@@ -118,7 +119,7 @@ export type Condition =
   /** The object's ETag, without quotes. No object differs from any. */
   | { readonly kind: 'matches' | 'differs'; readonly etag: string };
 
-export type Primitives = BucketPrimitives & LinkPrimitives & RevocationPrimitives;
+export type Primitives = BucketPrimitives & CreationPrimitives & LinkPrimitives & RevocationPrimitives;
 
 type BucketPrimitives = {
   /** The newest protocol version that every node understands (protocol.md, "Cluster version"). */
@@ -220,6 +221,7 @@ export function nativePrimitives(native: NativeEngine, calls: Calls): Primitives
   return {
     ...linkPrimitives(native, calls),
     ...revocationPrimitives(native, calls),
+    ...creationPrimitives(native, calls),
     async listObjects(query) {
       const end = await page((id) => native.listObjects(id, rawQuery(query)));
       return readListPage(present(end.page, 'page'));

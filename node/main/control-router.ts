@@ -18,7 +18,6 @@ import { accessAnswers } from '../remote/answer-access.ts';
 import { ownApiServer } from '../runtime/service-account.ts';
 import { answerLogTarget } from '../s3/access/access-log-bucket.ts';
 import { LinkClaims } from '../s3/access/link-claims.ts';
-import { BucketClaims } from '../s3/creation/claims.ts';
 import { NAMESPACE_SETTING } from '../s3/namespace/setting-authors.ts';
 import { s3Router } from '../s3/router.ts';
 import type { ClusterNetwork } from '../s3/service.ts';
@@ -47,8 +46,11 @@ export function controlRouter(
   const identities = new IdentityStore(primitives);
   const owner = { id: cluster.id, displayName: cluster.name };
   const hasKeyService = (): boolean => kms() !== undefined;
-  const claims = { linkClaims: new LinkClaims(primitives), bucketClaims: new BucketClaims(primitives) };
-  const answerS3 = s3Router({ primitives, owner, region: cluster.region, identities, hasKeyService, network, remotes, ...claims }, observe);
+  const linkClaims = new LinkClaims(primitives);
+  const answerS3 = s3Router(
+    { primitives, owner, region: cluster.region, identities, hasKeyService, network, remotes, linkClaims },
+    observe,
+  );
   const keys = keyAnswers({ config: kms, nowMs: wallMs, warn: (event, fields) => log.warn(event, fields) });
   every(1_000, () => void keys.renewToken(), { background: true });
   const webTokens = new WebTokens(providerKeys(ownApiServer));

@@ -6,7 +6,6 @@ import type { ControlReply } from '../engine/requests.ts';
 import type { IdentityStore } from '../identity/identity-store.ts';
 import { buildXml, type XmlValue } from '../xml/writer.ts';
 import type { LinkClaims } from './access/link-claims.ts';
-import type { BucketClaims } from './creation/claims.ts';
 
 /** Where and how the nodes serve clients. */
 export type ClusterNetwork = Pick<NodeConfig, 'node' | 'nodes' | 'listen' | 's3_tls' | 'network'> & {
@@ -28,8 +27,6 @@ export type S3Service = {
   readonly remotes?: () => readonly RemoteConfig[];
   /** Absent for a served folder. */
   readonly linkClaims?: LinkClaims;
-  /** Absent for a served folder. */
-  readonly bucketClaims?: BucketClaims;
   /** As it is configured now; absent for a served folder. */
   readonly network?: () => ClusterNetwork;
 };

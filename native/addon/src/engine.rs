@@ -1,5 +1,6 @@
 //! The engine that JavaScript starts, and its calls.
 
+mod creations;
 mod links;
 mod load;
 mod requesters;

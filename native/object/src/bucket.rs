@@ -5,6 +5,7 @@ pub(crate) mod buckets;
 pub(crate) mod cache_limits;
 pub(crate) mod cache_usage;
 pub(crate) mod copies;
+pub(crate) mod creation;
 pub(crate) mod delete;
 pub(crate) mod deleted;
 pub(crate) mod encrypted_text;

@@ -6,7 +6,7 @@ use crate::bucket::quota_check::Quotas;
 use crate::bucket::quota_ledger::Amount;
 use crate::bucket::revocation::intents::Revocation;
 use crate::bucket::settings::{self, BucketSettings};
-use crate::bucket::{cache_limits, cache_usage, delete, object_lock, revocation, usage, versioning};
+use crate::bucket::{cache_limits, cache_usage, creation, delete, object_lock, revocation, usage, versioning};
 use crate::cluster::node_state::NodeState;
 use crate::commit::condition::Condition;
 use crate::error::Pending;
@@ -68,7 +68,23 @@ impl Catalog {
     }
     /// Creates a cache bucket. `PreconditionFailed`: a bucket of either kind has the name.
     pub fn create_cache_bucket<'a>(&'a self, name: &'a str, limits: CacheLimits) -> Pending<'a, BucketView> {
-        Box::pin(cache_limits::create(&self.buckets, name, limits))
+        Box::pin(cache_limits::create(&self.buckets, name, limits, None))
+    }
+    /// Creates a bucket of either kind whose record has a token until [`Catalog::end_creation`]. `PreconditionFailed`: the name is taken.
+    pub fn begin_creation<'a>(&'a self, name: &'a str, cache: Option<CacheLimits>, token: &'a str) -> Pending<'a, BucketView> {
+        Box::pin(creation::begin(&self.buckets, name, cache, token))
+    }
+    /// Whether a bucket has this creation token.
+    pub fn has_creation_token<'a>(&'a self, name: &'a str, token: &'a str) -> Pending<'a, bool> {
+        Box::pin(async move { Ok(creation::find(&self.buckets, name, token).await?.is_some()) })
+    }
+    /// Gives a bucket a setting, unless it has that already. False: it does not have this creation token.
+    pub fn add_creation_setting<'a>(&'a self, bucket: &'a str, token: &'a str, name: &'a str, text: Bytes) -> Pending<'a, bool> {
+        Box::pin(creation::add_setting(&self.buckets, bucket, token, name, text))
+    }
+    /// Removes this creation token of a bucket, or any if none is given.
+    pub fn end_creation<'a>(&'a self, name: &'a str, token: Option<&'a str>) -> Pending<'a, ()> {
+        Box::pin(creation::end(&self.buckets, name, token))
     }
     /// Replaces the limits of a cache bucket. `InvalidBucketState`: the bucket is durable.
     pub fn resize_cache<'a>(&'a self, name: &'a str, limits: CacheLimits) -> Pending<'a, ()> {

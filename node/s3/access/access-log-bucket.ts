@@ -13,7 +13,7 @@ import type { ControlReply } from '../../engine/requests.ts';
 import { NAMESPACE_SETTING } from '../namespace/setting-authors.ts';
 import { findCache } from '../settings/cache.ts';
 
-/** Who created a bucket: `user NAME`, `role NAME`, `namespace NAME` or `root`. Absent: the root user, or an earlier release. */
+/** Who created a bucket: `user NAME`, `role NAME` or `namespace NAME`. Absent: the root user, or an earlier release. */
 export const CREATOR_SETTING = 'creator';
 
 /** `namespace`: the one whose buckets are the administrator's. */
@@ -47,7 +47,7 @@ async function verify(bucket: string, target: string, { primitives, namespace }:
   const [creator, owner] = await Promise.all(
     [CREATOR_SETTING, NAMESPACE_SETTING].map((name) => primitives.readBucketSettings(bucket, name)),
   );
-  const administrators = [undefined, 'root', `namespace ${namespace ?? ''}`];
+  const administrators = [undefined, `namespace ${namespace ?? ''}`];
   const isOthers = !administrators.includes(creator?.text) || (owner !== undefined && owner.text !== namespace);
   if (isOthers) {
     return refuse('a user or another namespace created it or owns it; create the bucket as the root user');

@@ -11,13 +11,12 @@ import { INHERITED_AUTHORS } from './protected-settings.ts';
 import { AUTHORS_SETTING, NAMESPACE_SETTING, recordAuthors } from './setting-authors.ts';
 
 export async function moveBucket(bucket: string, namespace: string | undefined, service: S3Service): Promise<void> {
-  const { primitives, identities, bucketClaims } = service;
+  const { primitives, identities } = service;
   const previous = await readNamespace(bucket, service);
   const isLeaving = previous !== undefined && previous !== namespace;
-  const claim = await bucketClaims?.read(bucket);
   const steps = [
     // Or a late retry of the creation would give the bucket back to its first namespace.
-    claim !== undefined && (() => bucketClaims?.revoke(bucket)),
+    () => primitives.endCreation({ bucket }),
     // Before the label changes, as a retry would no longer know the previous namespace.
     isLeaving && (() => removeGrants(bucket, previous, service)),
     previous === undefined && namespace !== undefined && (() => recordAuthors(bucket, primitives, () => INHERITED_AUTHORS)),
@@ -31,7 +30,7 @@ export async function moveBucket(bucket: string, namespace: string | undefined, 
     try {
       await step();
     } catch (error) {
-      if (!(error instanceof EngineError) || error.code !== 'ServiceUnavailable' || (index === 0 && !isLeaving)) throw error;
+      if (!(error instanceof EngineError) || error.code !== 'ServiceUnavailable' || index === 0) throw error;
       throw new S3Error(
         'ServiceUnavailable',
         `The outcome is unknown: the bucket may be partially moved, so retry the request. ${error.text}`,

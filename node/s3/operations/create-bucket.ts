@@ -47,7 +47,7 @@ export const createBucket = {
     const asked = { tags, isLocked, access };
     const asksForMore = tags !== undefined || isLocked || access.ownership !== undefined;
     const settings = asksForMore ? { asked, write: () => writeSettings(name, primitives, asked) } : undefined;
-    const result = await makeBucket({ name, creator: request.principal, cache, settings }, service);
+    const result = await makeBucket({ name, creator: request.principal, cache, settings }, primitives);
     if (result === 'exists' || (result === 'resumed' && !asksForMore)) {
       await requireSameKind(name, primitives, cache);
       // For an IAM user, the bucket may be another team's.

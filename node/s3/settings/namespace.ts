@@ -36,7 +36,7 @@ export const namespace = bucketSetting('namespace', {
         return emptyReply(200);
       }
       const { name, isNew, cache } = readNamespace(body);
-      if (isNew) await createForNamespace({ bucket, namespace: name, cache }, service);
+      if (isNew) await createForNamespace({ bucket, namespace: name, cache }, service.primitives);
       else await moveBucket(bucket, name, service);
       return emptyReply(200);
     },

@@ -1,21 +1,20 @@
-/** Claims on the real data plane: retries of interrupted creations, and many creations at once. */
+/** Creation tokens on the real data plane: retries of interrupted creations, and many creations at once. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { startEngine } from '../../../node/engine/engine.ts';
 import { engineConfig } from '../../../node/engine/engine-config.ts';
 import type { Primitives } from '../../../node/engine/primitives.ts';
 import { nodeTables } from '../../../node/main/node-tables.ts';
-import { BucketClaims } from '../../../node/s3/creation/claims.ts';
 import { s3Router } from '../../../node/s3/router.ts';
 import { clusterConfigs, temporaryFolder, withoutTimeouts } from '../engine/node-process.ts';
 import { failing } from './faulty-primitives.ts';
 import { controlRequest } from './s3-fixture.ts';
 
-/** Of a creation whose hidden bucket exists: two of the claim, the bucket, its creator, its namespace, and the release. */
-const WRITES = 6;
+/** The bucket, its creator, its namespace, and the removal of the token. */
+const WRITES = 4;
 
 async function create(bucket: string, primitives: Primitives, more = ''): Promise<string> {
-  const service = { primitives, bucketClaims: new BucketClaims(primitives), region: 'r', owner: { id: 'o', displayName: 'o' } };
+  const service = { primitives, region: 'r', owner: { id: 'o', displayName: 'o' } };
   const body = `<BucketNamespace><Name>red</Name><Create>true</Create>${more}</BucketNamespace>`;
   return (await s3Router(service, () => undefined)(controlRequest('PUT', `/${bucket}?namespace`, { body }))).body;
 }
@@ -43,4 +42,19 @@ test('creations for a namespace succeed at their retry, and beside each other', 
       assert.equal(await create(bucket, primitives, more), '', bucket);
       assert.equal((await primitives.readBucketSettings(bucket, 'namespace'))?.text, 'red', bucket);
     }
+
+  const [own, other] = [
+    { bucket: 'raced', token: 'own' },
+    { bucket: 'raced', token: 'other' },
+  ];
+  await primitives.beginCreation(own, undefined);
+  await primitives.writeVersioning('raced', 'Enabled');
+  await primitives.endCreation(other);
+  assert.equal(await primitives.hasCreationToken(own), true, 'other changes of the record keep the token');
+  await primitives.deleteBucket('raced');
+  await primitives.beginCreation(other, undefined);
+  assert.equal(await primitives.addCreationSetting(own, 'namespace', 'red'), false);
+  assert.equal(await primitives.readBucketSettings('raced', 'namespace'), undefined);
+  await primitives.endCreation({ bucket: 'raced' });
+  assert.equal(await primitives.hasCreationToken(other), false);
 });

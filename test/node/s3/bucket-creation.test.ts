@@ -3,8 +3,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Primitives } from '../../../node/engine/primitives.ts';
 import type { ControlRequest } from '../../../node/engine/requests.ts';
-import { BucketClaims } from '../../../node/s3/creation/claims.ts';
-import { CLAIMS_VERSION, LEASE_MS } from '../../../node/s3/creation/next-step.ts';
 import { s3Router } from '../../../node/s3/router.ts';
 import { failing, intercept, type WriteFault } from './faulty-primitives.ts';
 import { type MemoryBucket, memoryPrimitives, storedObject } from './memory-primitives.ts';
@@ -20,18 +18,17 @@ const LOCK = { headers: { 'x-amz-bucket-object-lock-enabled': 'true' } };
 const TAGS = { body: '<CreateBucketConfiguration><Tags><Tag><Key>team</Key><Value>ml</Value></Tag></Tags></CreateBucketConfiguration>' };
 const [RED, DELETION] = [forNamespace('red'), controlRequest('DELETE', '/data')];
 
-function cluster({ version = CLAIMS_VERSION, region = 'eu-west-1' } = {}) {
+function cluster({ region = 'eu-west-1' } = {}) {
   const buckets = new Map<string, MemoryBucket>();
-  const memory: Primitives = { ...memoryPrimitives(buckets), clusterVersion: async () => version };
+  // In a new cluster, a node that has not reached all others knows no version yet.
+  const memory: Primitives = { ...memoryPrimitives(buckets), clusterVersion: async () => 0 };
   const service = { owner: { id: 'owner', displayName: 'owner' }, region };
   const send = async (request: ControlRequest, primitives = memory): Promise<number> =>
-    (await s3Router({ ...service, primitives, bucketClaims: new BucketClaims(primitives) }, () => undefined)(request)).status;
+    (await s3Router({ ...service, primitives }, () => undefined)(request)).status;
   return {
     buckets,
     memory,
     send,
-    /** A node of 0.5.0 knows no claims. */
-    sendToOlder: async (request: ControlRequest) => (await s3Router({ ...service, primitives: memory }, () => undefined)(request)).status,
     interrupt: (request: ControlRequest, fault: WriteFault) => send(request, failing(memory, fault).primitives),
     settings: () => Object.fromEntries([...(buckets.get('data')?.settings ?? [])].map(([name, { text }]) => [name, text])),
   };
@@ -73,42 +70,28 @@ for (const [name, request] of Object.entries({
       }
   });
 
-for (const [name, version, sender] of [
-  ['this release', CLAIMS_VERSION, 'send'],
-  ['0.5.0', CLAIMS_VERSION - 1, 'sendToOlder'],
-] as const)
-  test(`a retry does not take a bucket that was created since on a node of ${name}, even halfway`, async (context) => {
-    context.mock.timers.enable({ apis: ['Date'] });
-    for (const fault of await faultsOf(RED, { version }))
-      for (const rival of [by('root'), by('root', LOCK), by('user ann'), forNamespace('blue')])
-        for (const isHalfway of [false, true]) {
-          const nodes = cluster({ version });
-          await nodes.interrupt(RED, fault);
-          await nodes.send(DELETION);
-          context.mock.timers.tick(LEASE_MS);
-          assert.equal(await nodes[sender](rival), 200);
-          if (isHalfway) nodes.buckets.get('data')?.settings.clear();
-          const before = nodes.settings();
-          const upgraded = { ...nodes.memory, clusterVersion: async () => CLAIMS_VERSION };
-          assert.deepEqual([await nodes.send(RED, upgraded), nodes.settings()], [409, before], JSON.stringify([fault, rival.principal]));
+test('a retry does not take a bucket that was created since, even halfway or by a node of 0.5.0', async () => {
+  for (const fault of await faultsOf(RED))
+    for (const rival of [by('root'), by('root', LOCK), by('user ann'), forNamespace('blue')])
+      for (const rivalFault of [undefined, ...(await faultsOf(rival))])
+        for (const isOlderNode of [false, true]) {
+          const { interrupt, send, settings, buckets, memory } = cluster();
+          await interrupt(RED, fault);
+          await send(DELETION);
+          await send(rival, failing(memory, rivalFault).primitives);
+          const bucket = buckets.get('data');
+          if (bucket === undefined) continue;
+          if (isOlderNode) delete bucket.creationToken;
+          const before = settings();
+          assert.deepEqual([await send(RED), settings()], [409, before], JSON.stringify([fault, rival.principal, rivalFault]));
         }
-  });
-
-test('beside nodes of 0.5.0, a retry finishes a bucket that names its creator', async () => {
-  const version = CLAIMS_VERSION - 1;
-  for (const fault of await faultsOf(RED, { version })) {
-    const { interrupt, send, settings, buckets } = cluster({ version });
-    await interrupt(RED, fault);
-    const isAnonymous = buckets.has('data') && settings()['creator'] === undefined;
-    assert.equal(await send(RED), isAnonymous ? 409 : 200, JSON.stringify(fault));
-  }
 });
 
-test('others cannot create a bucket while the writes of an attempt may still arrive', async () => {
-  const { interrupt, send } = cluster();
-  await interrupt(RED, { write: 3, takesEffect: true, isCrash: true });
-  assert.deepEqual([await send(by('root')), await send(by('user ann')), await send(forNamespace('blue'))], [503, 503, 503]);
-  assert.equal(await send(RED), 200);
+test('a finished creation is not repeated after its settings were removed', async () => {
+  const { send, settings } = cluster();
+  await send(by('user ann', TAGS));
+  await send(controlRequest('DELETE', '/data?tagging'));
+  assert.deepEqual([await send(by('user ann', TAGS)), settings()['tagging']], [409, undefined]);
 });
 
 test('a retry takes no bucket that has objects, or that an administrator has moved', async () => {
@@ -159,9 +142,9 @@ async function race(rival: ControlRequest, plan: { rivalCall: number; ownCall: n
   const nodes = cluster();
   let isRivals = false;
   const noting = (isRival: boolean): Primitives =>
-    intercept(nodes.memory, async ({ name, values, run }) => {
+    intercept(nodes.memory, async ({ name, run }) => {
       const result = await run();
-      if (name === 'createBucket' && values[0] === 'data') isRivals = isRival;
+      if (name === 'createBucket' || name === 'beginCreation') isRivals = isRival;
       return result;
     });
   const other = await pauseBefore(plan.rivalCall, rival, nodes, noting(true));
@@ -175,13 +158,13 @@ async function race(rival: ControlRequest, plan: { rivalCall: number; ownCall: n
 }
 
 test('a namespace gets no bucket of a concurrent creation, wherever the two requests meet', async () => {
-  // The fifth write creates the bucket.
-  const lostCreation = { write: 4, takesEffect: false, isCrash: true };
+  const lostCreation = { write: 0, takesEffect: false, isCrash: true };
   for (const rival of [by('root'), by('user ann'), forNamespace('blue')])
     for (const [deletes, fault] of [
       [false, undefined],
       [true, undefined],
       [false, lostCreation],
+      [true, { write: 2, takesEffect: true, isCrash: true }],
     ] as const)
       for (let [rivalCall, paused] = [0, { other: true, own: true }]; paused.other; rivalCall += 1) {
         let ownCall = 0;

@@ -42,6 +42,7 @@ export type MemoryBucket = {
   versioning?: Versioning;
   /** It is only noted: nothing is evicted or counted. */
   cache?: RawCache | undefined;
+  creationToken?: string | undefined;
   readonly counters?: Partial<CacheCounters>;
   readonly unavailableDrives?: number;
   /** It is only noted: nothing is transferred. */
@@ -110,6 +111,10 @@ export function emptyBucket(): MemoryBucket {
 
 export function memoryPrimitives(buckets: Map<string, MemoryBucket> = new Map()): Primitives {
   let versions = 0;
+  const newSetting = (text: string): BucketSettings => {
+    versions += 1;
+    return { text, etag: versions.toString(16).padStart(32, '0') };
+  };
   const find = (name: string): MemoryBucket => {
     const bucket = buckets.get(name);
     if (bucket === undefined) throw new EngineError('NoSuchBucket', '');
@@ -199,6 +204,19 @@ export function memoryPrimitives(buckets: Map<string, MemoryBucket> = new Map())
       if (buckets.has(bucket)) throw new EngineError('PreconditionFailed', '');
       buckets.set(bucket, { ...emptyBucket(), ...(cache && { cache }) });
     },
+    async beginCreation({ bucket, token }, cache) {
+      if (buckets.has(bucket)) throw new EngineError('PreconditionFailed', '');
+      buckets.set(bucket, { ...emptyBucket(), ...(cache && { cache }), creationToken: token });
+    },
+    hasCreationToken: async ({ bucket, token }) => find(bucket).creationToken === token,
+    async addCreationSetting({ bucket, token }, name, text) {
+      const { creationToken, settings } = find(bucket);
+      if (creationToken === token && !settings.has(name)) settings.set(name, newSetting(text));
+      return creationToken === token;
+    },
+    async endCreation({ bucket, token = find(bucket).creationToken }) {
+      if (find(bucket).creationToken === token) delete find(bucket).creationToken;
+    },
     async resizeCache(bucket, cache) {
       if (find(bucket).cache === undefined) throw new EngineError('InvalidBucketState', 'The bucket is not a cache bucket.');
       find(bucket).cache = cache;
@@ -263,9 +281,8 @@ export function memoryPrimitives(buckets: Map<string, MemoryBucket> = new Map())
     async writeBucketSettings(bucket, name, text, condition) {
       const { settings } = find(bucket);
       checkCondition(condition, settings.get(name));
-      versions += 1;
       if (text === undefined) settings.delete(name);
-      else settings.set(name, { text, etag: versions.toString(16).padStart(32, '0') });
+      else settings.set(name, newSetting(text));
     },
     async createUpload({ bucket, key }, { headers, checksum }) {
       const { uploads } = find(bucket);

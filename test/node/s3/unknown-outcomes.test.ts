@@ -9,7 +9,6 @@ import { EngineError } from '../../../node/engine/errors.ts';
 import type { Primitives } from '../../../node/engine/primitives.ts';
 import type { ControlReply, ControlRequest } from '../../../node/engine/requests.ts';
 import { LinkClaims } from '../../../node/s3/access/link-claims.ts';
-import { BucketClaims } from '../../../node/s3/creation/claims.ts';
 import type { Operation } from '../../../node/s3/operation.ts';
 import { type OperationName, operations } from '../../../node/s3/operations.ts';
 import { s3Router } from '../../../node/s3/router.ts';
@@ -249,8 +248,7 @@ async function retry(request: ControlRequest, fault?: WriteFault): Promise<{ rea
   // With a namespace, a change of a setting also records its author.
   for (const { settings } of buckets.values()) settings.set('namespace', { text: 'blue', etag: ETAG });
   const memory = memoryPrimitives(buckets);
-  const send = (primitives: Primitives): Promise<ControlReply> =>
-    routerOver(primitives, { bucketClaims: new BucketClaims(primitives) })(request);
+  const send = (primitives: Primitives): Promise<ControlReply> => routerOver(primitives)(request);
   const { primitives, writes } = failing(memory, fault);
   // DeleteObjects reports the failure in a response with status 200.
   if ((await send(primitives)).body.includes('<Code>ServiceUnavailable<')) await send(memory);

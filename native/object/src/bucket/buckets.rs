@@ -92,17 +92,15 @@ pub(crate) async fn read_record(buckets: &Rc<Buckets>, name: &str) -> Result<Buc
     }
 }
 
-/// Writes a bucket's record under a condition. `view`: the bucket as it is to be; the revision is that of the new record.
+/// Writes a bucket's record under a condition. The result has a new revision and ETag.
 async fn write_record(
     buckets: &Rc<Buckets>,
     name: &str,
-    view: BucketView,
-    state: BucketState,
-    created_ms: u64,
+    mut record: BucketRecord,
     condition: &Condition,
 ) -> Result<BucketRecord, StoreError> {
     let etag = buckets.coordinator.new_write_id().0;
-    let mut metadata = describe(&view, state, created_ms);
+    let mut metadata = describe(&record);
     if *condition == Condition::Absent && !name.starts_with(IDENTITIES) {
         metadata.pairs.push(("space".to_owned(), ADDITION_MARK.to_owned()));
     }
@@ -118,23 +116,23 @@ async fn write_record(
     // Before any node learns the revision: it refuses older ones, also while only the copies can be read.
     let copied = update_copies(&buckets.coordinator, &record_name(name)).await;
     copied.map_err(StoreError::after_a_write)?;
-    let record = BucketRecord {
-        view: BucketView { revision, ..view },
-        state,
-        created_ms,
-        etag,
-    };
+    (record.view.revision, record.etag) = (revision, etag);
     buckets.learn(name, &record);
     Ok(record)
 }
 
 /// Creates a durable bucket; `PreconditionFailed` if the name is taken.
 pub(crate) async fn create(buckets: &Rc<Buckets>, name: &str) -> Result<BucketView, StoreError> {
-    create_as(buckets, name, None).await
+    create_as(buckets, name, None, None).await
 }
 
 /// The same for either kind of bucket. One write decides the kind, so a cache is never seen as a durable bucket.
-pub(crate) async fn create_as(buckets: &Rc<Buckets>, name: &str, cache: Option<CacheLimits>) -> Result<BucketView, StoreError> {
+pub(crate) async fn create_as(
+    buckets: &Rc<Buckets>,
+    name: &str,
+    cache: Option<CacheLimits>,
+    creation_token: Option<String>,
+) -> Result<BucketView, StoreError> {
     let coordinator = &buckets.coordinator;
     if let Err(error) = check_records(coordinator, &[&record_name(name)]).await {
         return Err(read_record(buckets, name).await.map_or(error, |_| StoreError::PreconditionFailed));
@@ -144,7 +142,14 @@ pub(crate) async fn create_as(buckets: &Rc<Buckets>, name: &str, cache: Option<C
         cache,
         ..BucketView::without_settings(id, Ballot::ZERO)
     };
-    match write_record(buckets, name, view, BucketState::Live, coordinator.wall_ms(), &Condition::Absent).await {
+    let record = BucketRecord {
+        view,
+        state: BucketState::Live,
+        created_ms: coordinator.wall_ms(),
+        creation_token,
+        etag: [0; 16],
+    };
+    match write_record(buckets, name, record, &Condition::Absent).await {
         Err(StoreError::PreconditionFailed) => {
             // An earlier try may have ended before it wrote the copies.
             let copied = update_copies(coordinator, &record_name(name)).await;
@@ -169,10 +174,25 @@ pub(crate) async fn replace_as(
     view: BucketView,
     state: BucketState,
 ) -> Result<BucketRecord, StoreError> {
-    let condition = Condition::Matches { etag: old.etag, parts: 0 };
-    write_record(buckets, name, view, state, old.created_ms, &condition)
-        .await
-        .map_err(raced)
+    rewrite(
+        buckets,
+        name,
+        BucketRecord {
+            view,
+            state,
+            ..old.clone()
+        },
+    )
+    .await
+}
+
+/// The same with any changes of a record that was read. It must still have that one's ETag.
+pub(crate) async fn rewrite(buckets: &Rc<Buckets>, name: &str, changed: BucketRecord) -> Result<BucketRecord, StoreError> {
+    let condition = Condition::Matches {
+        etag: changed.etag,
+        parts: 0,
+    };
+    write_record(buckets, name, changed, &condition).await.map_err(raced)
 }
 
 /// Another change of the same record came first.

@@ -23,12 +23,17 @@ const DURABLE_SETTINGS: [(&str, &str); 3] = [
 ];
 
 /// Creates a cache bucket; `PreconditionFailed` if the name is taken.
-pub(crate) async fn create(buckets: &Rc<Buckets>, name: &str, limits: CacheLimits) -> Result<BucketView, StoreError> {
+pub(crate) async fn create(
+    buckets: &Rc<Buckets>,
+    name: &str,
+    limits: CacheLimits,
+    creation_token: Option<String>,
+) -> Result<BucketView, StoreError> {
     if buckets.coordinator.cluster_version() < CACHES_SINCE {
         let reason = "a node runs a release that does not support cache buckets, or has not been reached yet";
         return Err(StoreError::Unavailable(reason.to_owned()));
     }
-    let view = create_as(buckets, name, Some(limits)).await?;
+    let view = create_as(buckets, name, Some(limits), creation_token).await?;
     // Only so that every node can name the bucket in the metrics of its drives.
     let _ = bring_into_force(buckets, name, view).await;
     // A drive keeps a part of its daily write limit for each bucket that it knows.

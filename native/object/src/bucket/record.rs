@@ -5,6 +5,8 @@
 //! the root user may have been granted access. Its ETag is random and new with every version, so that a condition on it means "this very
 //! version". The bucket's revision is the record's origin ballot.
 //!
+//! The pair `creation` holds the token of a creation that is not complete (`creation.rs`).
+//!
 //! A cache bucket has the states `live-cache` and `deleting-cache`, so that an older release refuses it instead of serving it as a durable
 //! one, and the pairs `cache` (bytes) and, if it limits the age, `cache-max-age` (seconds). A linked bucket likewise has `live-linked`
 //! and `deleting-linked`, and the pair `link`: its id as 16 hex digits, its mode, and the words `deletes` and `unlinking` if they apply.
@@ -31,6 +33,7 @@ pub(crate) struct BucketRecord {
     pub view: BucketView,
     pub state: BucketState,
     pub created_ms: u64,
+    pub creation_token: Option<String>,
     pub etag: [u8; 16],
 }
 
@@ -39,6 +42,7 @@ const ACCESS: &str = "access";
 const CACHE: &str = "cache";
 const CACHE_MAX_AGE: &str = "cache-max-age";
 const LINK: &str = "link";
+const CREATION: &str = "creation";
 
 fn state_name(state: BucketState, cache: Option<CacheLimits>, is_linked: bool) -> &'static str {
     match (state, cache, is_linked) {
@@ -68,7 +72,8 @@ fn parse_link(text: &str) -> Option<LinkView> {
 }
 
 /// The metadata of a bucket's record.
-pub(crate) fn describe(view: &BucketView, state: BucketState, created_ms: u64) -> Metadata {
+pub(crate) fn describe(record: &BucketRecord) -> Metadata {
+    let view = &record.view;
     let versioning = match view.versioning {
         Versioning::Off => None,
         Versioning::Enabled => Some("enabled"),
@@ -76,8 +81,8 @@ pub(crate) fn describe(view: &BucketView, state: BucketState, created_ms: u64) -
     };
     let pairs = [
         ("id", format!("{:016x}", view.id)),
-        ("state", state_name(state, view.cache, view.link.is_some()).to_owned()),
-        ("created", created_ms.to_string()),
+        ("state", state_name(record.state, view.cache, view.link.is_some()).to_owned()),
+        ("created", record.created_ms.to_string()),
     ];
     let access = match view.access {
         Access::Owner | Access::Marked(0) => None,
@@ -89,6 +94,7 @@ pub(crate) fn describe(view: &BucketView, state: BucketState, created_ms: u64) -
     let pairs = pairs.chain(view.link.map(|link| (LINK, describe_link(link))));
     let max_age_seconds = view.cache.map(|limits| limits.max_age_seconds).filter(|seconds| *seconds > 0);
     let pairs = pairs.chain(max_age_seconds.map(|seconds| (CACHE_MAX_AGE, seconds.to_string())));
+    let pairs = pairs.chain(record.creation_token.clone().map(|token| (CREATION, token)));
     Metadata {
         pairs: pairs.map(|(name, value)| (name.to_owned(), value)).collect(),
     }
@@ -136,6 +142,7 @@ pub(crate) fn parse(name: &str, head: &Head) -> Result<BucketRecord, StoreError>
             },
             state,
             created_ms,
+            creation_token: metadata.get(CREATION).map(str::to_owned),
             etag: head.etag,
         }),
         _ => Err(StoreError::Unavailable(format!(
@@ -159,7 +166,13 @@ mod tests {
         for cache in [None, Some(limits(0)), Some(limits(60))] {
             for state in [BucketState::Live, BucketState::Deleting] {
                 let view = BucketView::without_settings(1, Ballot::ZERO);
-                let metadata = describe(&BucketView { cache, ..view }, state, 0);
+                let metadata = describe(&BucketRecord {
+                    view: BucketView { cache, ..view },
+                    state,
+                    created_ms: 0,
+                    creation_token: None,
+                    etag: [0; 16],
+                });
                 assert_eq!(parse_state(&metadata), Some((state, cache)));
                 let is_known_to_older_releases = matches!(metadata.get("state"), Some("live" | "deleting"));
                 assert_eq!(is_known_to_older_releases, cache.is_none());

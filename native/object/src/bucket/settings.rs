@@ -116,7 +116,23 @@ pub(crate) async fn write(
 ) -> Result<(), StoreError> {
     check(name, text.as_ref())?;
     access::check(buckets, name)?;
-    let setting = Setting::of(buckets, bucket, name).await?;
+    write_under(buckets, (bucket, live_record(buckets, bucket).await?.view), name, text, condition).await
+}
+
+/// The same for the bucket of this view, and no later one of its name. The caller has checked the setting's name.
+pub(crate) async fn write_under(
+    buckets: &Rc<Buckets>,
+    (bucket, view): (&str, BucketView),
+    name: &str,
+    text: Option<Bytes>,
+    condition: &Condition,
+) -> Result<(), StoreError> {
+    let setting = Setting {
+        buckets,
+        bucket,
+        view,
+        name,
+    };
     if text.is_some() {
         check_setting(bucket, setting.view, name)?;
     }
@@ -191,7 +207,7 @@ pub(crate) async fn sweep(buckets: &Rc<Buckets>, is_ours: &dyn Fn(u32) -> bool) 
     result
 }
 
-fn check(name: &str, text: Option<&Bytes>) -> Result<(), StoreError> {
+pub(crate) fn check(name: &str, text: Option<&Bytes>) -> Result<(), StoreError> {
     let is_name = (1..=MAX_NAME_BYTES).contains(&name.len()) && name.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-'));
     if !is_name {
         return Err(StoreError::Invalid(format!(
