@@ -128,8 +128,9 @@ impl CoreEndpoints for Fabric {
         let library = &self.0.endpoints.library;
         // Connecting a UDP socket to a numeric address sends nothing and does not block. The port does not matter.
         let route = |host: IpAddr| blocking::source_address(&host.to_string(), 1).ok();
-        let of = |host| routes(OwnHost::new(&library.nics(), &library.last_scan().addresses), host, || route(host));
-        Box::pin(ready(Ok(region.host().map(of).unwrap_or_default())))
+        let of = |target| routes(OwnHost::new(&library.nics(), &library.last_scan().addresses), target, route);
+        let target = region.address_of_endpoint().ok().and_then(|(_, target)| target);
+        Box::pin(ready(Ok(target.map(of).unwrap_or_default())))
     }
 
     fn open_from<'a>(&'a self, region: &'a RemoteRegion, nic: Option<IpAddr>, since: Option<Instant>) -> Opening<'a> {

@@ -6,6 +6,7 @@
 //! ```text
 //! probe.rs        tests a device
 //! pool.rs         reuses registered regions
+//! failover.rs     chooses the NIC at which each peer gets its regions
 //! offered.rs      registers local memory for remote access
 //! shared.rs       runs each transfer on the core that owns its connection, which owners.rs chooses
 //! fabric.rs       one core's connections to remote endpoints
@@ -38,6 +39,7 @@ mod endpoint;
 mod endpoints;
 mod error;
 mod fabric;
+mod failover;
 mod library;
 mod local_buffer;
 mod local_region;
@@ -64,12 +66,13 @@ pub use decline::{DECLINED_HEADER, Decline, IF_TRUSTED_HEADER};
 pub use devices::{Affinity, Device, Nic};
 pub use error::FabricError;
 pub use fabric::Fabric;
+pub use failover::Failover;
 pub use library::Library;
-pub use local_region::{Access, LocalRegion, LocalRegions, MemoryKind};
+pub use local_region::{Access, LocalRegion, LocalRegions, MemoryKind, PeerEndpoints};
 pub use offered::{Binding, ForeignRegion, OfferedRegion, Offers};
-pub use owners::{Owner, Routes, kept_peers};
+pub use owners::{Owner, Owners, Routes, kept_peers, receiving_endpoints};
 pub use pinned::{ENDPOINT_BYTES, PinnedMemory};
-pub use pool::{NoRegion, PooledRegion, RegionPool};
+pub use pool::{NoRegion, PooledRegion, RegionPath, RegionPool};
 pub use probe::{Probe, probe};
 pub use queue_pair::{
     Arrival, Connecting, Connection, Direction, Gid, MakingPair, NoQueuePair, PairAddress, PairMemory, PairRequest, QueuePair, QueuePairs,

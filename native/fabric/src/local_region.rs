@@ -5,6 +5,7 @@ use crate::region::RemoteRegion;
 use bytes::Bytes;
 use openlake_io::Instant;
 use std::os::fd::RawFd;
+use std::rc::Rc;
 
 /// The remote access that a region permits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,12 +27,18 @@ pub enum MemoryKind {
     },
 }
 
-/// Offers memory to others.
+/// Offers memory to others, at one endpoint.
 pub trait LocalRegions {
     /// Registers a region of `length` bytes until it is dropped.
     fn open(&self, length: usize) -> Result<Box<dyn LocalRegion>, FabricError>;
-    /// Reports whether a peer filled a region in time. After a failure, another NIC may be chosen.
-    fn heard(&self, region: &dyn LocalRegion, in_time: bool);
+}
+
+/// The endpoints at which a core offers memory to other nodes.
+pub trait PeerEndpoints {
+    /// The endpoint for a node's next region, if one is open. Its regions are not reused after it was dropped.
+    fn endpoint_for(self: Rc<Self>, peer: u32) -> Option<Rc<dyn LocalRegions>>;
+    /// Reports whether a node has filled a region of an endpoint in time. After failures, it may get another endpoint.
+    fn heard(self: Rc<Self>, _peer: u32, _endpoint: &Rc<dyn LocalRegions>, _has_reached: bool) {}
     /// The time of whatever clock.
     fn now(&self) -> Instant;
 }
@@ -44,8 +51,4 @@ pub trait LocalRegion {
     fn bytes(&self, length: usize) -> Bytes;
     /// Whether all of those bytes were dropped, so that others may write here again.
     fn is_free(&mut self) -> bool;
-    /// Whether others are still to come here. If not, it serves no more.
-    fn is_wanted(&self) -> bool {
-        true
-    }
 }

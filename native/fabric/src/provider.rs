@@ -4,7 +4,7 @@
 //! fastest come first. Those of one speed are equivalent, so the one that the core owns leads.
 
 use crate::address::Address;
-use crate::devices::Nic;
+use crate::devices::{Device, Nic};
 use crate::owners::Routes;
 use crate::wire::NICS;
 use openlake_io::topology::OwnAddress;
@@ -101,9 +101,9 @@ pub(crate) fn candidates(
     all
 }
 
-/// The best NICs for a remote host, or else the one with the source address that `route` gets from the kernel.
-pub(crate) fn routes(own_host: OwnHost<'_>, host: IpAddr, route: impl FnOnce() -> Option<IpAddr>) -> Routes {
-    let nics = own_host.nics;
+/// The best NICs for a remote host, or else the one with the source address that `route` gets from the kernel, or else the fastest.
+pub(crate) fn routes(own_host: OwnHost<'_>, target: Address, route: impl FnOnce(IpAddr) -> Option<IpAddr>) -> Routes {
+    let (nics, host) = (own_host.nics, target.ip().to_canonical());
     let mut devices: Vec<_> = nics.iter().map(|nic| &nic.device).collect();
     devices.sort_unstable();
     devices.dedup();
@@ -117,11 +117,17 @@ pub(crate) fn routes(own_host: OwnHost<'_>, host: IpAddr, route: impl FnOnce() -
     let best = own_host.best_for(host);
     let mut reaching = with(&|nic| best.contains(&nic));
     if reaching.is_empty() && !nics.is_empty() {
-        let source = route();
+        let source = route(host);
         reaching = with(&|nic| Some(nic.ip()) == source);
     }
-    let nics = devices.len();
-    Routes { nics, reaching }
+    if reaching.is_empty() {
+        let fits = |nic: &Nic| nic.address.has_family_of(&target);
+        let fastest = nics.iter().filter(|nic| fits(nic)).map(|nic| nic.speed_gbps).max();
+        reaching = with(&|nic| fits(nic) && Some(nic.speed_gbps) == fastest);
+    }
+    let numa_node = |device: &&Device| nics.iter().find(|nic| nic.device == **device)?.numa_node;
+    let numa_nodes = devices.iter().map(numa_node).collect();
+    Routes { numa_nodes, reaching }
 }
 
 fn nic_sources(own_host: OwnHost<'_>, target: Address, preferred: Option<IpAddr>) -> Vec<Option<Address>> {
@@ -153,7 +159,6 @@ fn tcp_sources(addresses: &[OwnAddress], target: Address) -> Vec<Option<Address>
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::devices::Device;
 
     fn ip(text: &str) -> IpAddr {
         text.parse().expect("an address")
@@ -199,7 +204,7 @@ mod tests {
     }
 
     fn numbers_reaching(own_host: OwnHost<'_>, target: &str, source: &str) -> Vec<usize> {
-        let routes = routes(own_host, ip(target), || Some(ip(source)));
+        let routes = routes(own_host, Address::of(ip(target)), |_| Some(ip(source)));
         routes.reaching.into_iter().map(|(number, _)| number).collect()
     }
 
@@ -264,6 +269,23 @@ mod tests {
         assert_eq!(reaching("10.1.0.9", "10.0.0.1"), [3]);
         assert_eq!(reaching("10.9.0.9", "10.0.0.2"), [1]);
         assert_eq!(reaching("10.0.0.3", "10.0.0.3"), [2]);
-        assert!(reaching("192.168.0.9", "192.168.0.1").is_empty());
+        assert!(reaching("fd00::1", "fd00::2").is_empty());
+    }
+
+    #[test]
+    fn the_fastest_nics_share_the_clients_to_which_no_nic_has_the_route() {
+        let (mut nics, addresses) = host();
+        nics[0].speed_gbps = 25;
+        let (own_host, target) = (without_routes(&nics, &addresses), Address::of(ip("192.168.0.9")));
+        for source in [Some(ip("192.168.0.1")), None] {
+            let owners = routes(own_host, target, |_| source).owners(&[None; 8]);
+            let first_nic = |client: u32| {
+                let sources = nic_sources(own_host, target, owners.of(&client.to_be_bytes()).nic);
+                sources.into_iter().flatten().next().map(|own| own.ip())
+            };
+            let firsts: Vec<_> = (0..600).filter_map(first_nic).collect();
+            let counts = nics.each_ref().map(|nic| firsts.iter().filter(|first| **first == nic.ip()).count());
+            assert!(counts[0] == 0 && counts[1..].iter().all(|count| *count > 150), "{counts:?}");
+        }
     }
 }

@@ -1,7 +1,7 @@
 //! Lets the cores of a node share their endpoints: each transfer runs on the core that owns the connection to its remote endpoint.
 
 use crate::error::FabricError;
-use crate::owners::{Owner, Routes};
+use crate::owners::{Owner, Owners, Routes};
 use crate::region::{Opening, Region, Regions, RemoteRegion};
 use bytes::Bytes;
 use futures_channel::{mpsc, oneshot};
@@ -12,7 +12,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::rc::Rc;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 /// How long a core remembers the routes to hosts. Addresses and routes can change.
@@ -50,6 +50,8 @@ pub struct SharedEndpoints {
     senders: Vec<mpsc::UnboundedSender<Job>>,
     /// Each core takes its own.
     receivers: Mutex<Vec<Option<mpsc::UnboundedReceiver<Job>>>>,
+    /// The NUMA node of each core.
+    numa_nodes: OnceLock<Vec<Option<u32>>>,
 }
 
 impl SharedEndpoints {
@@ -57,7 +59,18 @@ impl SharedEndpoints {
         let queues = (0..cores).map(|_| mpsc::unbounded());
         let (senders, receivers) = queues.map(|(sender, receiver)| (sender, Some(receiver))).unzip();
         let receivers = Mutex::new(receivers);
-        Arc::new(SharedEndpoints { senders, receivers })
+        let numa_nodes = OnceLock::new();
+        Arc::new(SharedEndpoints {
+            senders,
+            receivers,
+            numa_nodes,
+        })
+    }
+
+    /// Sets the NUMA node of each core. Only a call before the first transfer has an effect.
+    pub fn place_cores(&self, numa_nodes: &[Option<u32>]) {
+        self.numa_nodes
+            .get_or_init(|| (0..self.senders.len()).map(|core| *numa_nodes.get(core)?).collect());
     }
 
     /// Serves the other cores from `own`, and returns this core's access to remote regions. Each core calls it once.
@@ -101,23 +114,24 @@ pub struct SharedRegions {
     node: Arc<SharedEndpoints>,
     core: usize,
     own: Rc<dyn CoreEndpoints>,
-    routes: RefCell<BTreeMap<Option<IpAddr>, Routes>>,
+    routes: RefCell<BTreeMap<Option<IpAddr>, Owners>>,
     routes_expire: Cell<Instant>,
 }
 
 impl SharedRegions {
     async fn owner(&self, region: &RemoteRegion) -> Result<Owner, FabricError> {
-        let (host, now, cores) = (region.host(), self.runtime.now(), self.node.senders.len());
+        let (host, now) = (region.host(), self.runtime.now());
         if now >= self.routes_expire.get() {
             self.routes.borrow_mut().clear();
             self.routes_expire.set(now.after(ROUTES_FOR));
         }
-        if let Some(routes) = self.routes.borrow().get(&host) {
-            return Ok(routes.owner(&region.endpoint, cores));
+        if let Some(owners) = self.routes.borrow().get(&host) {
+            return Ok(owners.of(&region.endpoint));
         }
-        let routes = self.own.routes(region).await?;
-        let owner = routes.owner(&region.endpoint, cores);
-        self.routes.borrow_mut().insert(host, routes);
+        let cores = self.node.numa_nodes.get_or_init(|| vec![None; self.node.senders.len()]);
+        let owners = self.own.routes(region).await?.owners(cores);
+        let owner = owners.of(&region.endpoint);
+        self.routes.borrow_mut().insert(host, owners);
         Ok(owner)
     }
 }

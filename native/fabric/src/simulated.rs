@@ -5,7 +5,7 @@ mod memory;
 mod nics;
 
 use crate::error::FabricError;
-use crate::local_region::{LocalRegion, LocalRegions};
+use crate::local_region::{LocalRegion, LocalRegions, PeerEndpoints};
 use crate::owners::Routes;
 use crate::region::{Opening, Region, Regions, RemoteRegion, TRANSFER_TIMEOUT};
 use crate::shared::CoreEndpoints;
@@ -139,7 +139,12 @@ impl LocalRegions for SimRegions {
         };
         Ok(Box::new(self.offer(length, contents)?))
     }
-    fn heard(&self, _region: &dyn LocalRegion, _in_time: bool) {}
+}
+
+impl PeerEndpoints for SimRegions {
+    fn endpoint_for(self: Rc<Self>, _peer: u32) -> Option<Rc<dyn LocalRegions>> {
+        Some(self)
+    }
     fn now(&self) -> Instant {
         self.runtime.now()
     }

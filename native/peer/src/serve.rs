@@ -244,7 +244,7 @@ impl Session {
         match received.header.kind {
             FrameKind::Request | FrameKind::Notice => {
                 let (envelope, request): (RequestEnvelope, Request) = decode_all(head, bulk).map_err(unreadable)?;
-                let permit = self.exposed.arrive(id).and_then(|arrival| arrival.permit);
+                let permit = self.note_request(&received.header);
                 let running = self.clone().running(head.len() + received.bulk.len(), credited, permit);
                 let offered = self.offered.borrow_mut().remove(&id);
                 let region = match offered {

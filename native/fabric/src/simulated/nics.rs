@@ -90,7 +90,8 @@ impl SimHost {
         let nics = self.nics.len();
         let own = (0..nics).map(|nic| (nic, self.address(nic)));
         let reaching = own.filter(|(_, own)| subnet(*own) == host.and_then(subnet)).collect();
-        Routes { nics, reaching }
+        let numa_nodes = vec![None; nics];
+        Routes { numa_nodes, reaching }
     }
 
     pub fn endpoints(&self) -> SimEndpointCounts {

@@ -184,7 +184,9 @@ fn start_mesh((core, runtime): (usize, &Runtime), node: &Node, assembly: &Assemb
         owner: owner.clone(),
     };
     let budget_bytes = plan.peer_budget_bytes;
-    let remote_memory = plan.rdma_links.of_core((core, runtime), &plan.rdma, regions, budget_bytes);
+    let remote_memory = plan
+        .rdma_links
+        .of_core((core, runtime), plan.cores, &plan.rdma, regions, budget_bytes);
     let options = MeshOptions {
         cluster: plan.cluster,
         node: plan.node,

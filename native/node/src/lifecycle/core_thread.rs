@@ -26,6 +26,7 @@ pub(crate) fn run(core: usize, node: &Arc<Node>) {
         if let Err(error) = found.binding.apply(core, &*node.control_plane) {
             node.control_plane.log(format!("core {core} runs unpinned: {error}"));
         }
+        node.endpoints.place_cores(&found.binding.cores.nodes);
         // Only now, because the kernel takes memory from the NUMA node on which it is first used.
         runtime.reserve_memory(node.plan.kept_buffer_bytes);
         runtime.run(live(core, runtime.clone(), node.clone(), found));

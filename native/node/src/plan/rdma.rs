@@ -99,6 +99,11 @@ impl Rdma {
         &self.0.options.devices
     }
 
+    /// The pinned memory for all endpoints of libfabric.
+    pub(crate) fn endpoint_bytes(&self) -> u64 {
+        self.0.options.endpoint_bytes
+    }
+
     /// Whether it is there.
     pub(crate) fn is_loaded(&self) -> bool {
         matches!(self.0.loaded.get(), Some(Ok(_)))

@@ -1,22 +1,15 @@
 //! Memory of a core that other nodes write into by RDMA.
 
 use crate::plan::rdma::Rdma;
-use bytes::Bytes;
-use openlake_fabric::{Access, Affinity, Binding, FabricError, LocalRegion, LocalRegions, OfferedRegion, Offers, Regions, RemoteRegion};
-use openlake_io::{AlignedBuffer, Instant, Runtime, topology};
+use futures_util::FutureExt;
+use openlake_fabric::{
+    Access, Affinity, Binding, FabricError, Failover, Library, LocalRegion, LocalRegions, Offers, Regions, receiving_endpoints,
+};
+use openlake_io::{AlignedBuffer, Runtime, topology};
 use openlake_peer::RemoteMemory;
-use std::cell::{Cell, RefCell};
+use std::cell::OnceCell;
 use std::net::IpAddr;
-use std::rc::{Rc, Weak};
-use std::time::Duration;
-
-/// Consecutive failures of peers to reach a NIC before the next one is tried.
-const MAX_FAILURES: u32 = 3;
-/// Failures within this time count once: one stall of one peer fails all its transfers, and all peers would have to reconnect.
-const FAILURE_INTERVAL: Duration = Duration::from_secs(1);
-
-/// How long no memory region is offered if no NIC works.
-const REST: Duration = Duration::from_secs(10);
+use std::rc::Rc;
 
 /// The configuration of RDMA between nodes.
 #[derive(Clone, Debug, Default)]
@@ -33,6 +26,7 @@ impl RdmaLinks {
     pub(crate) fn of_core(
         &self,
         (core, runtime): (usize, &Runtime),
+        cores: usize,
         rdma: &Rdma,
         others: &Rc<dyn Regions>,
         budget_bytes: u64,
@@ -40,144 +34,64 @@ impl RdmaLinks {
         if self.addresses.is_empty() {
             return None;
         }
-        let offers = Rc::new_cyclic(|this| CoreOffers {
-            this: this.clone(),
+        let nics = Rc::new(CoreNics {
             core,
             runtime: runtime.clone(),
             rdma: rdma.clone(),
-            addresses: self.addresses.clone(),
-            needs_nic: !self.always,
-            next: Cell::new(0),
-            is_opening: Cell::new(false),
-            failures: Cell::new(0),
-            counts_failures_from: Cell::default(),
-            rests_until: Cell::default(),
-            offers: RefCell::default(),
-            number: Rc::default(),
+            links: self.clone(),
+            order: OnceCell::new(),
         });
-        offers.start_opening();
-        let mut memory = RemoteMemory::new(runtime, others.clone(), offers, budget_bytes);
+        let count = self.addresses.len();
+        let max_endpoints = receiving_endpoints(rdma.endpoint_bytes(), count, cores);
+        let own = Failover::start(runtime, count, max_endpoints, move |position| {
+            nics.clone().open(position).boxed_local()
+        });
+        let mut memory = RemoteMemory::new(runtime, others.clone(), own, budget_bytes);
         memory.allows_plaintext = self.always;
         Some(memory)
     }
 }
 
-/// Offers memory regions through one NIC at a time.
-struct CoreOffers {
-    this: Weak<CoreOffers>,
+/// The NICs on which a core can receive.
+struct CoreNics {
     core: usize,
     runtime: Runtime,
     rdma: Rdma,
-    addresses: Vec<IpAddr>,
-    /// Without one, the link itself is faster.
-    needs_nic: bool,
-    /// Counts the NICs that were tried.
-    next: Cell<usize>,
-    is_opening: Cell<bool>,
-    /// In a row, of the one that is used now.
-    failures: Cell<u32>,
-    counts_failures_from: Cell<Instant>,
-    rests_until: Cell<Instant>,
-    offers: RefCell<Option<Rc<Offers>>>,
-    /// Counts them.
-    number: Rc<Cell<u64>>,
+    links: RdmaLinks,
+    /// Decided once, because failures are remembered by position, and the thread may move to another NUMA node.
+    order: OnceCell<Vec<IpAddr>>,
 }
 
-/// A memory region on one of the NICs.
-struct NicRegion {
-    region: OfferedRegion,
-    number: u64,
-    newest: Rc<Cell<u64>>,
-}
-
-impl LocalRegion for NicRegion {
-    fn remote(&self) -> &RemoteRegion {
-        self.region.remote()
-    }
-    fn bytes(&self, length: usize) -> Bytes {
-        self.region.bytes(length)
-    }
-    fn is_free(&mut self) -> bool {
-        self.region.is_free()
-    }
-    fn is_wanted(&self) -> bool {
-        self.number == self.newest.get()
-    }
-}
-
-impl CoreOffers {
-    /// Opens an endpoint on the next NIC that works.
-    async fn open_next(&self) -> Option<Offers> {
-        let library = self.rdma.library(&self.runtime).await.ok()?;
+impl CoreNics {
+    /// The addresses in the order in which the core prefers them.
+    fn rank(&self, library: &Library) -> Vec<IpAddr> {
         let nics = library.nics();
         let affinity = Affinity {
             numa_node: topology::current_numa_node(),
             turn: self.core,
         };
         let nic = |address: &IpAddr| nics.iter().find(|nic| nic.ip() == *address);
-        let addresses = affinity.rank(self.addresses.iter().copied(), nic);
-        for _ in &addresses {
-            let binding = Binding::Address(addresses[self.next.get() % addresses.len()]);
-            match Offers::open(&self.runtime, &library, binding, Access::ReadAndWrite).await {
-                Ok(offers) if offers.device().is_nic() || !self.needs_nic => return Some(offers),
-                _ => self.next.set(self.next.get() + 1),
-            }
-        }
-        None
+        affinity.rank(self.links.addresses.iter().copied(), nic)
     }
 
-    /// Opens the endpoint in the background. Messages use TCP meanwhile.
-    fn start_opening(&self) {
-        let Some(this) = self.this.upgrade() else { return };
-        if self.runtime.now() < self.rests_until.get() || self.is_opening.replace(true) {
-            return;
+    async fn open(self: Rc<Self>, position: usize) -> Option<Rc<dyn LocalRegions>> {
+        let library = self.rdma.library(&self.runtime).await.ok()?;
+        let binding = Binding::Address(self.order.get_or_init(|| self.rank(&library))[position]);
+        let offers = Offers::open(&self.runtime, &library, binding, Access::ReadAndWrite).await.ok()?;
+        // Without a NIC, the connection itself is faster.
+        if !offers.device().is_nic() && !self.links.always {
+            return None;
         }
-        self.runtime.spawn(async move {
-            match this.open_next().await {
-                Some(offers) => {
-                    this.failures.set(0);
-                    this.number.set(this.number.get() + 1);
-                    this.offers.replace(Some(Rc::new(offers)));
-                }
-                None => this.rests_until.set(this.runtime.now().after(REST)),
-            }
-            this.is_opening.set(false);
-        });
+        Some(Rc::new(NicRegions(offers)))
     }
 }
 
-impl LocalRegions for CoreOffers {
+/// Offers memory regions through one NIC.
+struct NicRegions(Offers);
+
+impl LocalRegions for NicRegions {
     fn open(&self, length: usize) -> Result<Box<dyn LocalRegion>, FabricError> {
-        let Some(offers) = self.offers.borrow().clone() else {
-            self.start_opening();
-            return Err(FabricError("no RDMA endpoint is open yet".to_owned()));
-        };
         // Not from the core's arena, which idle regions would fill.
-        let region = offers.offer(AlignedBuffer::with_capacity(length), length)?;
-        let (number, newest) = (self.number.get(), self.number.clone());
-        Ok(Box::new(NicRegion { region, number, newest }))
-    }
-
-    fn heard(&self, region: &dyn LocalRegion, in_time: bool) {
-        // The outcome of a region on another NIC is irrelevant to this one.
-        if !region.is_wanted() {
-            return;
-        }
-        if in_time {
-            return self.failures.set(0);
-        }
-        if self.now() < self.counts_failures_from.get() {
-            return;
-        }
-        self.counts_failures_from.set(self.now().after(FAILURE_INTERVAL));
-        self.failures.set(self.failures.get() + 1);
-        if self.failures.get() >= MAX_FAILURES && self.offers.take().is_some() {
-            self.next.set(self.next.get() + 1);
-            self.number.set(self.number.get() + 1);
-        }
-    }
-
-    fn now(&self) -> Instant {
-        self.runtime.now()
+        Ok(Box::new(self.0.offer(AlignedBuffer::with_capacity(length), length)?))
     }
 }

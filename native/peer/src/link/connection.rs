@@ -284,7 +284,7 @@ impl PeerConnection {
     }
 
     /// Handles one frame. An error is a protocol violation by the peer.
-    fn received(&self, line: &Line, received: &Received, head: &[u8]) -> Result<(), String> {
+    fn received(self: &Rc<PeerConnection>, line: &Rc<Line>, received: &Received, head: &[u8]) -> Result<(), String> {
         let (id, kind) = (received.header.request, received.header.kind);
         let unreadable = |error| format!("cannot decode {kind:?} from node {}: {error}", self.node);
         match kind {

@@ -10,7 +10,7 @@ use crate::rdma::remote_memory::{EXPOSE_TIMEOUT, MIN_REGION_BYTES, RemoteMemory,
 use crate::{CallError, NodeAnswer, NodeRequest, RdmaCounts};
 use bytes::Bytes;
 use futures_channel::oneshot;
-use openlake_fabric::{NoRegion, PooledRegion, RemoteRegion};
+use openlake_fabric::{NoRegion, PooledRegion, RegionPath, RemoteRegion};
 use openlake_io::Instant;
 use std::rc::Rc;
 use std::time::Duration;
@@ -87,6 +87,7 @@ impl PeerConnection {
         let now = self.shared.runtime.now();
         let region = self.take_region(line, memory, bytes, now);
         if let Ok(region) = &region {
+            self.answers_by_region.note_region(region.remote());
             // A region descriptor always fits in a frame.
             let _ = line.outgoing.push(FrameKind::Region, id, region.remote());
         }
@@ -98,14 +99,14 @@ impl PeerConnection {
         if line.exposed.bytes_before(now.before(OVERDUE), |id| !line.pending.is_waiting(id)) > memory.pool_bytes / OVERDUE_SHARE {
             return Err(DataPath::SlowPeer);
         }
-        memory.own.take(bytes).map_err(|refusal| match refusal {
+        memory.own.take(self.node, bytes).map_err(|refusal| match refusal {
             NoRegion::Full => DataPath::NoMemory,
             NoRegion::Unregistered => DataPath::NoEndpoint,
         })
     }
 
     /// Releases the region of a response that has arrived, and learns from the path of its bulk, whether or not anybody waits for it.
-    pub(super) fn note_answer(&self, line: &Line, header: &Header) {
+    pub(super) fn note_answer(self: &Rc<Self>, line: &Rc<Line>, header: &Header) {
         let arrival = line.exposed.arrive(header.request);
         if header.bulk_bytes == 0 {
             return;
@@ -121,9 +122,32 @@ impl PeerConnection {
             (BulkPlace::Here, Err(reason), _) => reason,
             // It has the shards of small objects, which come unasked.
             (BulkPlace::Here, Ok(_), None) => DataPath::SmallMessage,
-            (BulkPlace::Here, Ok(_), Some(arrival)) => arrival.fallback.unwrap_or_else(|| fail(DataPath::PeerDeclined)),
+            (BulkPlace::Here, Ok(_), Some(arrival)) => match arrival.unused {
+                Ok(unused) => {
+                    // Of the responses that were in flight together, only the first is looked into.
+                    if self.answers_by_region.check(self.shared.runtime.now()).is_ok()
+                        && let Some(path) = unused.path_if_fitting(header.bulk_bytes)
+                    {
+                        self.shared.runtime.spawn(self.clone().blame_if_peer_has_rdma(line.clone(), path));
+                    }
+                    fail(DataPath::PeerDeclined)
+                }
+                Err(reason) => reason,
+            },
         };
         self.shared.paths.add(path, header.bulk_bytes as u64);
+    }
+
+    /// A response looks the same whether its sender could not connect or has no RDMA. Only one with RDMA exposes a region, in any version.
+    async fn blame_if_peer_has_rdma(self: Rc<Self>, line: Rc<Line>, path: RegionPath) {
+        let wanted = NodeRequest::Region {
+            bytes: MIN_REGION_BYTES as u32,
+            slot: None,
+        };
+        let end = self.shared.runtime.now().after(EXPOSE_TIMEOUT);
+        if self.request_region(&line, line.pending.next_id(), wanted, end).await.is_ok() {
+            path.note_failure();
+        }
     }
 
     /// Sends a request with its bulk in a memory region of the peer. An outer error means that nothing was sent, and the caller uses the
@@ -145,22 +169,14 @@ impl PeerConnection {
         };
         let (bytes, id) = (frame.bytes(), line.pending.next_id());
         let held = line.outgoing.hold(bytes);
-        let mut unused = Unused {
-            shared: self.shared.clone(),
-            line: line.clone(),
-            id: Some(id),
-        };
         let wanted = NodeRequest::Region {
             bytes: frame.bulk_bytes as u32,
             slot: asking.slot,
         };
-        let region = self.request_region(line, id, wanted, end).await;
-        // After a timeout, the peer may still expose one.
-        unused
-            .id
-            .take_if(|_| region.as_ref().is_err_and(|path| *path != DataPath::TransferFailed));
+        let (region, unused) = self.request_region(line, id, wanted, end).await?;
+        breaker.note_region(&region);
         let (written, mut unused) = unused
-            .write(memory, region?, frame.bulk.clone())
+            .write(memory, region, frame.bulk.clone())
             .await
             .or(Err(DataPath::TransferFailed))?;
         unused.id = None;
@@ -188,14 +204,27 @@ impl PeerConnection {
     }
 
     /// Requests a memory region from the peer, for the bulk of the request with the same id.
-    async fn request_region(&self, line: &Line, id: u64, wanted: NodeRequest, end: Instant) -> Result<RemoteRegion, DataPath> {
+    async fn request_region(
+        &self,
+        line: &Rc<Line>,
+        id: u64,
+        wanted: NodeRequest,
+        end: Instant,
+    ) -> Result<(RemoteRegion, Unused), DataPath> {
         let (runtime, breaker) = (&self.shared.runtime, &self.requests_by_region);
         let request = (self.shared.node_envelope(), wanted);
+        // After a timeout, the peer may still expose one.
+        let mut unused = Unused {
+            shared: self.shared.clone(),
+            line: line.clone(),
+            id: Some(id),
+        };
         // A few bytes always fit in a frame.
         let _ = line.outgoing.push(FrameKind::NodeRequest, id, &request);
         match self.outcome(line, id, 0, false, end.min(runtime.now().after(EXPOSE_TIMEOUT))).await {
-            Ok(AnyAnswer::Node(NodeAnswer::Region(Some(region)))) => Ok(region),
+            Ok(AnyAnswer::Node(NodeAnswer::Region(Some(region)))) => Ok((region, unused)),
             Ok(_) => {
+                unused.id = None;
                 breaker.suspend(runtime.now().after(NO_REGION), DataPath::PeerDeclined);
                 Err(DataPath::PeerDeclined)
             }

@@ -8,7 +8,7 @@ use crate::data_path::DataPath;
 use crate::rdma::budget::Permit;
 use bytes::Bytes;
 use openlake_drive::mutation::{Mutation, is_on};
-use openlake_fabric::PooledRegion;
+use openlake_fabric::{PooledRegion, RegionPath};
 use openlake_io::Instant;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -30,9 +30,22 @@ pub struct Expected {
 
 /// What is left of an expected frame when it has arrived.
 pub struct Arrival {
-    /// Why no region was exposed. `None`: the peer did not use it.
-    pub fallback: Option<DataPath>,
+    /// The region that the peer did not use, or why there is none.
+    pub unused: Result<UnusedRegion, DataPath>,
     pub permit: Option<Permit>,
+}
+
+/// A region that has returned to the pool without a write.
+pub struct UnusedRegion {
+    path: RegionPath,
+    length: u64,
+}
+
+impl UnusedRegion {
+    /// Its path, if a peer with RDMA would have written this much bulk there. Such a peer could not connect.
+    pub fn path_if_fitting(self, bulk_bytes: usize) -> Option<RegionPath> {
+        (1..=self.length).contains(&(bulk_bytes as u64)).then_some(self.path)
+    }
 }
 
 impl ExposedRegions {
@@ -88,8 +101,12 @@ impl ExposedRegions {
     /// The frame has arrived, so its region returns to the pool if it was not used.
     pub fn arrive(&self, request: u64) -> Option<Arrival> {
         let Expected { region, permit, .. } = self.0.borrow_mut().remove(&request)?;
-        let fallback = region.map(PooledRegion::give_back).err();
-        Some(Arrival { fallback, permit })
+        let unused = region.map(|region| {
+            let (path, length) = (region.path().clone(), region.remote().length);
+            region.give_back();
+            UnusedRegion { path, length }
+        });
+        Some(Arrival { unused, permit })
     }
 
     /// Gives up on the frames whose time has passed.

@@ -7,10 +7,10 @@ use crate::data_path::DataPath;
 use crate::rdma::budget::Budget;
 use bytes::Bytes;
 use futures_util::future::try_join_all;
-use openlake_fabric::{LocalRegions, RegionPool, Regions, RemoteRegion};
+use openlake_fabric::{PeerEndpoints, RegionPool, Regions, RemoteRegion};
 use openlake_io::{AlignedBuffer, Instant, Runtime};
 use openlake_tls::{RegionCipher, SEAL_BYTES};
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -52,7 +52,7 @@ pub struct Written {
 
 impl RemoteMemory {
     /// `budget_bytes` is the core's memory for bulk from peers. The regions get most of it, and the credit of connections the rest.
-    pub fn new(runtime: &Runtime, others: Rc<dyn Regions>, own: Rc<dyn LocalRegions>, budget_bytes: u64) -> RemoteMemory {
+    pub fn new(runtime: &Runtime, others: Rc<dyn Regions>, own: Rc<dyn PeerEndpoints>, budget_bytes: u64) -> RemoteMemory {
         let pool_bytes = budget_bytes - budget_bytes / 8;
         RemoteMemory {
             others,
@@ -107,6 +107,8 @@ impl RemoteMemory {
 #[derive(Debug, Default)]
 pub struct CircuitBreaker {
     failures: Cell<u32>,
+    /// The endpoint of the last region.
+    endpoint: RefCell<Vec<u8>>,
     /// Its end and its reason.
     suspension: Cell<Option<(Instant, DataPath)>>,
     /// The total bytes transferred, and the total failures.
@@ -126,6 +128,15 @@ impl CircuitBreaker {
     /// The total bytes transferred, and the total failures.
     pub fn counts(&self) -> (u64, u64) {
         (self.bytes.get(), self.all_failures.get())
+    }
+
+    /// The backoff starts anew at another endpoint, so that trying all NICs of a core takes seconds for each.
+    pub fn note_region(&self, region: &RemoteRegion) {
+        let mut endpoint = self.endpoint.borrow_mut();
+        if *endpoint != region.endpoint {
+            endpoint.clone_from(&region.endpoint);
+            self.failures.set(0);
+        }
     }
 
     pub fn succeeded(&self) {

@@ -2,9 +2,9 @@
 
 use super::session::{Offered, Session};
 use crate::codec::DecodeError;
-use crate::codec::frame::FrameKind;
+use crate::codec::frame::{FrameKind, Header};
 use crate::data_path::DataPath;
-use crate::rdma::budget::Consumer;
+use crate::rdma::budget::{Consumer, Permit};
 use crate::rdma::remote_memory::{EXPOSE_TIMEOUT, RemoteMemory};
 use crate::{NodeAnswer, SlotId, Urgency};
 use openlake_fabric::{RegionPool, RemoteRegion};
@@ -53,6 +53,15 @@ impl Session {
         });
     }
 
+    /// Releases the region of a request that has arrived. A peer that asked for it and did not use it could not connect.
+    pub(super) fn note_request(&self, header: &Header) -> Option<Permit> {
+        let arrival = self.exposed.arrive(header.request)?;
+        if let Some(path) = arrival.unused.ok().and_then(|unused| unused.path_if_fitting(header.bulk_bytes)) {
+            path.note_failure();
+        }
+        arrival.permit
+    }
+
     async fn find_region(&self, id: u64, bytes: u32, slot: Option<SlotId>) -> Option<RemoteRegion> {
         let (memory, shared) = (self.remote_memory()?, &self.shared);
         let (asked, size) = (shared.runtime.now(), RegionPool::size_for(bytes as usize));
@@ -66,7 +75,7 @@ impl Session {
         if shared.runtime.now().since(asked) >= EXPOSE_TIMEOUT || self.outgoing.is_closed() {
             return None;
         }
-        let region = memory.own.take(size).ok()?;
+        let region = memory.own.take(self.peer.node, size).ok()?;
         let remote = region.remote().clone();
         self.exposed.attach(id, region, grant, permit).then_some(remote)
     }

@@ -10,6 +10,7 @@ mod growth;
 mod paced;
 mod piggyback;
 mod rdma;
+mod rdma_failover;
 mod rdma_tls;
 mod replacement;
 mod simulated;
