@@ -1,6 +1,6 @@
 /**
- * Extracts the CRDs of third-party resources that the product creates from their upstream Go modules, so that the API server of the tests
- * validates those resources. Plain JavaScript, because the machine's own Node may be as old as 20.
+ * Extracts the CRDs of third-party resources that the product creates or the manual shows from their upstream Go modules, so that the API
+ * server of the tests validates them. Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
@@ -41,7 +41,21 @@ export function certificateDefinitions() {
   return ['certificaterequests', 'certificates', 'issuers'].map((plural) => join(folder, `cert-manager.io_${plural}.yaml`));
 }
 
+/**
+ * Files with the definitions of Karpenter's NodePool and OpenShift's SecurityContextConstraints.
+ * @returns {readonly string[]}
+ */
+export function platformDefinitions() {
+  // OpenShift does not tag this module.
+  const openShift = folderOf('github.com/openshift/api@v0.0.0-20251020135558-286504b695bc');
+  return [
+    join(folderOf('sigs.k8s.io/karpenter@v1.14.0'), 'pkg/apis/crds/karpenter.sh_nodepools.yaml'),
+    join(openShift, 'security/v1/zz_generated.crd-manifests/0000_03_config-operator_01_securitycontextconstraints.crd.yaml'),
+  ];
+}
+
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   monitoringDefinitions();
   certificateDefinitions();
+  platformDefinitions();
 }

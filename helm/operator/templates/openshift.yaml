@@ -17,6 +17,9 @@ allowHostPorts: true
 allowPrivilegedContainer: {{ .Values.securityContextConstraints.allowPrivileged }}
 allowPrivilegeEscalation: {{ .Values.securityContextConstraints.allowPrivileged }}
 allowedCapabilities: [DAC_OVERRIDE, IPC_LOCK, SYS_RESOURCE]
+defaultAddCapabilities: []
+requiredDropCapabilities: []
+priority: 0
 readOnlyRootFilesystem: true
 runAsUser:
   type: RunAsAny
