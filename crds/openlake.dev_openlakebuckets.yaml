@@ -456,6 +456,31 @@ spec:
                     - Delete
                   default: Retain
                   description: "`Retain` keeps the bucket when the resource is deleted. `Delete` waits until the bucket is empty and deletes it."
+                prefix:
+                  type: string
+                  maxLength: 1024
+                  description: Not supported. Use spec.lifecycle[].filter.prefix or spec.remote.prefix.
+                filter:
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
+                  description: Not supported. Use spec.lifecycle[].filter.
+                policies:
+                  type: array
+                  items:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  maxItems: 64
+                  description: Not supported. Use spec.policy.
+                bucketPolicy:
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
+                  description: Not supported. Use spec.policy.
+                objectLockEnabled:
+                  type: boolean
+                  description: Not supported. Use spec.objectLock.
+                versioned:
+                  type: boolean
+                  description: Not supported. Use spec.versioning.
               required:
                 - clusterRef
               x-kubernetes-validations:
@@ -481,6 +506,24 @@ spec:
                   message: expected no versioning, which a link supports only in the mode Backup
                 - rule: "!has(self.remote) || self.remote.mode == 'Backup' || !has(self.objectLock)"
                   message: expected no objectLock, which a link supports only in the mode Backup
+                - rule: "!has(self.prefix)"
+                  message: expected spec.lifecycle[].filter.prefix or spec.remote.prefix instead of this field
+                  fieldPath: .prefix
+                - rule: "!has(self.filter)"
+                  message: expected spec.lifecycle[].filter instead of this field
+                  fieldPath: .filter
+                - rule: "!has(self.policies)"
+                  message: expected spec.policy instead of this field
+                  fieldPath: .policies
+                - rule: "!has(self.bucketPolicy)"
+                  message: expected spec.policy instead of this field
+                  fieldPath: .bucketPolicy
+                - rule: "!has(self.objectLockEnabled)"
+                  message: expected spec.objectLock instead of this field
+                  fieldPath: .objectLockEnabled
+                - rule: "!has(self.versioned)"
+                  message: expected spec.versioning instead of this field
+                  fieldPath: .versioned
             status:
               type: object
               properties:

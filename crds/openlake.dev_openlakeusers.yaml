@@ -146,11 +146,25 @@ spec:
                   x-kubernetes-preserve-unknown-fields: true
                   default:
                     gracePeriodSeconds: 86400
+                policy:
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
+                  description: Not supported. Use spec.policies.
+                prefix:
+                  type: string
+                  maxLength: 1024
+                  description: Not supported. Use a policy that names the prefix.
               required:
                 - clusterRef
               x-kubernetes-validations:
                 - rule: self.clusterRef == oldSelf.clusterRef
                   message: "expected no change: clusterRef is immutable"
+                - rule: "!has(self.policy)"
+                  message: expected spec.policies instead of this field
+                  fieldPath: .policy
+                - rule: "!has(self.prefix)"
+                  message: expected a policy that names the prefix instead of this field
+                  fieldPath: .prefix
             status:
               type: object
               properties:

@@ -516,6 +516,31 @@ spec:
                     - Delete
                   default: Retain
                   description: "`Retain` keeps the bucket when the resource is deleted. `Delete` waits until the bucket is empty and deletes it."
+                prefix:
+                  type: string
+                  maxLength: 1024
+                  description: Not supported. Use spec.lifecycle[].filter.prefix or spec.remote.prefix.
+                filter:
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
+                  description: Not supported. Use spec.lifecycle[].filter.
+                policies:
+                  type: array
+                  items:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  maxItems: 64
+                  description: Not supported. Use spec.policy.
+                bucketPolicy:
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
+                  description: Not supported. Use spec.policy.
+                objectLockEnabled:
+                  type: boolean
+                  description: Not supported. Use spec.objectLock.
+                versioned:
+                  type: boolean
+                  description: Not supported. Use spec.versioning.
               required:
                 - clusterRef
               x-kubernetes-validations:
@@ -541,6 +566,24 @@ spec:
                   message: expected no versioning, which a link supports only in the mode Backup
                 - rule: "!has(self.remote) || self.remote.mode == 'Backup' || !has(self.objectLock)"
                   message: expected no objectLock, which a link supports only in the mode Backup
+                - rule: "!has(self.prefix)"
+                  message: expected spec.lifecycle[].filter.prefix or spec.remote.prefix instead of this field
+                  fieldPath: .prefix
+                - rule: "!has(self.filter)"
+                  message: expected spec.lifecycle[].filter instead of this field
+                  fieldPath: .filter
+                - rule: "!has(self.policies)"
+                  message: expected spec.policy instead of this field
+                  fieldPath: .policies
+                - rule: "!has(self.bucketPolicy)"
+                  message: expected spec.policy instead of this field
+                  fieldPath: .bucketPolicy
+                - rule: "!has(self.objectLockEnabled)"
+                  message: expected spec.objectLock instead of this field
+                  fieldPath: .objectLockEnabled
+                - rule: "!has(self.versioned)"
+                  message: expected spec.versioning instead of this field
+                  fieldPath: .versioned
             status:
               type: object
               properties:
@@ -1272,6 +1315,13 @@ spec:
                         - Always
                       default: Auto
                       description: "Whether large messages between nodes use RDMA, which mTLS encrypts. `Auto`: if nodes have an RDMA device. `Always`: also without one, and unencrypted with nodes of 0.4.0 or older. `Off`: never."
+                    rdmaClientNetwork:
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 1024
+                      maxItems: 64
+                      description: Not supported. Use spec.network.rdmaClientNetworks.
                   default:
                     host: true
                     s3Port: 9000
@@ -1292,6 +1342,9 @@ spec:
                       message: expected a receiveWindow from 1M to 1024Gi
                     - rule: self.peerPort == oldSelf.peerPort
                       message: "expected no change: peerPort is immutable, because a rolling restart would partition the nodes"
+                    - rule: "!has(self.rdmaClientNetwork)"
+                      message: expected spec.network.rdmaClientNetworks instead of this field
+                      fieldPath: .rdmaClientNetwork
                 tls:
                   type: object
                   properties:
@@ -1336,11 +1389,17 @@ spec:
                           pattern: ^([a-z0-9]|\{id\})(([-a-z0-9.]|\{id\})*([a-z0-9]|\{id\}))?$
                           maxLength: 253
                           description: DNS name that the certificate must be valid for. `{id}` expands to the ID of each node, and the certificate must then cover all nodes. Defaults to NAME-nodes.NAMESPACE.svc.
+                        enabled:
+                          type: boolean
+                          description: Not supported. Use spec.tls.peer.mode.
                       default:
                         mode: Disabled
                       x-kubernetes-validations:
                         - rule: self.mode == 'Disabled' || has(self.secretRef)
                           message: expected secretRef with the name of the certificate's Secret if mode is Accept or Require
+                        - rule: "!has(self.enabled)"
+                          message: expected spec.tls.peer.mode instead of this field
+                          fieldPath: .enabled
                     s3:
                       type: object
                       properties:
@@ -1389,16 +1448,36 @@ spec:
                           description: "cert-manager issuer: `name`, `kind` (`Issuer` or `ClusterIssuer`) and `group`. Defaults to a CA for this cluster."
                           required:
                             - name
+                        enabled:
+                          type: boolean
+                          description: Not supported. Use spec.tls.s3.mode.
                       default:
                         mode: Auto
                       x-kubernetes-validations:
                         - rule: "!(has(self.secretRef) && has(self.issuerRef))"
                           message: expected secretRef or issuerRef, not both
+                        - rule: "!has(self.enabled)"
+                          message: expected spec.tls.s3.mode instead of this field
+                          fieldPath: .enabled
+                    mode:
+                      type: string
+                      maxLength: 1024
+                      description: Not supported. Use spec.tls.s3.mode or spec.tls.peer.mode.
+                    enabled:
+                      type: boolean
+                      description: Not supported. Use spec.tls.s3.mode or spec.tls.peer.mode.
                   default:
                     peer:
                       mode: Disabled
                     s3:
                       mode: Auto
+                  x-kubernetes-validations:
+                    - rule: "!has(self.mode)"
+                      message: expected spec.tls.s3.mode or spec.tls.peer.mode instead of this field
+                      fieldPath: .mode
+                    - rule: "!has(self.enabled)"
+                      message: expected spec.tls.s3.mode or spec.tls.peer.mode instead of this field
+                      fieldPath: .enabled
                 credentials:
                   type: object
                   properties:
@@ -1798,6 +1877,21 @@ spec:
                             - bucket
                         maxItems: 1024
                         description: What the buckets of namespaces, including the cluster's own, may be linked to. Removing a rule suspends its links.
+                      prefix:
+                        type: string
+                        maxLength: 1024
+                        description: Not supported. Use spec.remotes[].allow[].prefix.
+                      mode:
+                        type: string
+                        maxLength: 1024
+                        description: Not supported. Use spec.remotes[].allow[].modes.
+                      modes:
+                        type: array
+                        items:
+                          type: string
+                          maxLength: 1024
+                        maxItems: 64
+                        description: Not supported. Use spec.remotes[].allow[].modes.
                     required:
                       - name
                       - credentials
@@ -1806,6 +1900,15 @@ spec:
                         message: expected an endpoint, which only the providers AWS and GCS can omit
                       - rule: "[has(self.credentials.secretRef), has(self.credentials.webIdentity), has(self.credentials.anonymous) && self.credentials.anonymous].exists_one(way, way)"
                         message: "expected credentials with either secretRef, webIdentity or anonymous: true"
+                      - rule: "!has(self.prefix)"
+                        message: expected spec.remotes[].allow[].prefix instead of this field
+                        fieldPath: .prefix
+                      - rule: "!has(self.mode)"
+                        message: expected spec.remotes[].allow[].modes instead of this field
+                        fieldPath: .mode
+                      - rule: "!has(self.modes)"
+                        message: expected spec.remotes[].allow[].modes instead of this field
+                        fieldPath: .modes
                   maxItems: 64
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
@@ -2379,6 +2482,17 @@ spec:
                               maxItems: 16
                           description: Label selector that spares must match, in addition to the requirements of the pool. Required with `nodes.names`.
                       description: Enables automatic replacement of nodes that are down or marked for removal. If unset, it is disabled.
+                complianceLock:
+                  type: string
+                  maxLength: 1024
+                  description: Not supported. Use spec.allowedNamespaces.complianceLock.
+                rdmaClientNetworks:
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 1024
+                  maxItems: 64
+                  description: Not supported. Use spec.network.rdmaClientNetworks.
               required:
                 - version
                 - pools
@@ -2391,6 +2505,12 @@ spec:
                   message: expected a console host that is not in or below service.domains, where buckets have their hosts
                 - rule: "!has(self.service.websiteDomains) || !self.service.websiteDomains.exists(d, (has(self.console.ingress) && (self.console.ingress.host == d || self.console.ingress.host.endsWith('.' + d))) || (has(self.console.url) && (self.console.url.endsWith('/' + d) || self.console.url.endsWith('.' + d))))"
                   message: expected a console host that is not in or below service.websiteDomains, where buckets have their hosts
+                - rule: "!has(self.complianceLock)"
+                  message: expected spec.allowedNamespaces.complianceLock instead of this field
+                  fieldPath: .complianceLock
+                - rule: "!has(self.rdmaClientNetworks)"
+                  message: expected spec.network.rdmaClientNetworks instead of this field
+                  fieldPath: .rdmaClientNetworks
             status:
               type: object
               properties:
@@ -3398,11 +3518,25 @@ spec:
                   x-kubernetes-preserve-unknown-fields: true
                   default:
                     gracePeriodSeconds: 86400
+                policy:
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
+                  description: Not supported. Use spec.policies.
+                prefix:
+                  type: string
+                  maxLength: 1024
+                  description: Not supported. Use a policy that names the prefix.
               required:
                 - clusterRef
               x-kubernetes-validations:
                 - rule: self.clusterRef == oldSelf.clusterRef
                   message: "expected no change: clusterRef is immutable"
+                - rule: "!has(self.policy)"
+                  message: expected spec.policies instead of this field
+                  fieldPath: .policy
+                - rule: "!has(self.prefix)"
+                  message: expected a policy that names the prefix instead of this field
+                  fieldPath: .prefix
             status:
               type: object
               properties:

@@ -11,6 +11,7 @@ import { admissionValidations, clusterAdmission, tenantAdmission, userAdmission 
 import { BUCKET_KIND, BUCKET_PLURAL, BucketSpecSchema, BucketStatusSchema, NOT_FOR_CACHES, ONLY_FOR_BACKUPS } from './bucket.ts';
 import { ClusterSchema, GROUP, KIND, PLURAL, SpecSchema, VERSION } from './cluster.ts';
 import { consoleRules, consoleSpecRules } from './console-rules.ts';
+import { bucketMistakes, clusterMistakes, type MistakenField, refusalOf, userMistakes } from './mistaken-fields.ts';
 import { referencePage } from './reference-page.ts';
 import {
   drivesRules,
@@ -88,13 +89,8 @@ const tenantColumns = (...own: readonly Json[]): readonly Json[] => [
 /** The definition of OpenLakeCluster. */
 export function buildCrd(): Json {
   const spec = structural(SpecSchema);
-  for (const { at, rules } of rulePlaces) {
-    const target = descend(spec, at);
-    target['x-kubernetes-validations'] = [
-      ...((target['x-kubernetes-validations'] as Json[] | undefined) ?? []),
-      ...rules.map(validationOf),
-    ];
-  }
+  for (const { at, rules } of rulePlaces) addValidations(descend(spec, at), rules.map(validationOf));
+  refuseMistakes(spec, clusterMistakes);
   return definition({
     kind: KIND,
     version: VERSION,
@@ -110,6 +106,19 @@ export function buildCrd(): Json {
       ...admissionValidations(clusterAdmission),
     ],
   });
+}
+
+function addValidations(target: Json, validations: readonly Json[]): void {
+  target['x-kubernetes-validations'] = [...((target['x-kubernetes-validations'] as Json[] | undefined) ?? []), ...validations];
+}
+
+function refuseMistakes(spec: Json, mistakes: readonly MistakenField[]): void {
+  for (const mistake of mistakes) {
+    const target = descend(spec, mistake.at);
+    const { schema, validation } = refusalOf(mistake);
+    target['properties'] = { ...(target['properties'] as Json), [mistake.name]: schema };
+    addValidations(target, [validation]);
+  }
 }
 
 function validationOf({ cel, expected }: { readonly cel: string; readonly expected: string }): Json {
@@ -137,6 +146,7 @@ function buildBucketCrd(): Json {
       message: `expected no ${field}, which a link supports only in the mode Backup`,
     })),
   ];
+  refuseMistakes(spec, bucketMistakes);
   return definition({
     kind: BUCKET_KIND,
     version: TENANT_VERSION,
@@ -159,6 +169,7 @@ function buildUserCrd(): Json {
   spec['x-kubernetes-validations'] = [
     { rule: 'self.clusterRef == oldSelf.clusterRef', message: 'expected no change: clusterRef is immutable' },
   ];
+  refuseMistakes(spec, userMistakes);
   return definition({
     kind: USER_KIND,
     version: TENANT_VERSION,

@@ -581,6 +581,13 @@ spec:
                         - Always
                       default: Auto
                       description: "Whether large messages between nodes use RDMA, which mTLS encrypts. `Auto`: if nodes have an RDMA device. `Always`: also without one, and unencrypted with nodes of 0.4.0 or older. `Off`: never."
+                    rdmaClientNetwork:
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 1024
+                      maxItems: 64
+                      description: Not supported. Use spec.network.rdmaClientNetworks.
                   default:
                     host: true
                     s3Port: 9000
@@ -601,6 +608,9 @@ spec:
                       message: expected a receiveWindow from 1M to 1024Gi
                     - rule: self.peerPort == oldSelf.peerPort
                       message: "expected no change: peerPort is immutable, because a rolling restart would partition the nodes"
+                    - rule: "!has(self.rdmaClientNetwork)"
+                      message: expected spec.network.rdmaClientNetworks instead of this field
+                      fieldPath: .rdmaClientNetwork
                 tls:
                   type: object
                   properties:
@@ -645,11 +655,17 @@ spec:
                           pattern: ^([a-z0-9]|\{id\})(([-a-z0-9.]|\{id\})*([a-z0-9]|\{id\}))?$
                           maxLength: 253
                           description: DNS name that the certificate must be valid for. `{id}` expands to the ID of each node, and the certificate must then cover all nodes. Defaults to NAME-nodes.NAMESPACE.svc.
+                        enabled:
+                          type: boolean
+                          description: Not supported. Use spec.tls.peer.mode.
                       default:
                         mode: Disabled
                       x-kubernetes-validations:
                         - rule: self.mode == 'Disabled' || has(self.secretRef)
                           message: expected secretRef with the name of the certificate's Secret if mode is Accept or Require
+                        - rule: "!has(self.enabled)"
+                          message: expected spec.tls.peer.mode instead of this field
+                          fieldPath: .enabled
                     s3:
                       type: object
                       properties:
@@ -698,16 +714,36 @@ spec:
                           description: "cert-manager issuer: `name`, `kind` (`Issuer` or `ClusterIssuer`) and `group`. Defaults to a CA for this cluster."
                           required:
                             - name
+                        enabled:
+                          type: boolean
+                          description: Not supported. Use spec.tls.s3.mode.
                       default:
                         mode: Auto
                       x-kubernetes-validations:
                         - rule: "!(has(self.secretRef) && has(self.issuerRef))"
                           message: expected secretRef or issuerRef, not both
+                        - rule: "!has(self.enabled)"
+                          message: expected spec.tls.s3.mode instead of this field
+                          fieldPath: .enabled
+                    mode:
+                      type: string
+                      maxLength: 1024
+                      description: Not supported. Use spec.tls.s3.mode or spec.tls.peer.mode.
+                    enabled:
+                      type: boolean
+                      description: Not supported. Use spec.tls.s3.mode or spec.tls.peer.mode.
                   default:
                     peer:
                       mode: Disabled
                     s3:
                       mode: Auto
+                  x-kubernetes-validations:
+                    - rule: "!has(self.mode)"
+                      message: expected spec.tls.s3.mode or spec.tls.peer.mode instead of this field
+                      fieldPath: .mode
+                    - rule: "!has(self.enabled)"
+                      message: expected spec.tls.s3.mode or spec.tls.peer.mode instead of this field
+                      fieldPath: .enabled
                 credentials:
                   type: object
                   properties:
@@ -1107,6 +1143,21 @@ spec:
                             - bucket
                         maxItems: 1024
                         description: What the buckets of namespaces, including the cluster's own, may be linked to. Removing a rule suspends its links.
+                      prefix:
+                        type: string
+                        maxLength: 1024
+                        description: Not supported. Use spec.remotes[].allow[].prefix.
+                      mode:
+                        type: string
+                        maxLength: 1024
+                        description: Not supported. Use spec.remotes[].allow[].modes.
+                      modes:
+                        type: array
+                        items:
+                          type: string
+                          maxLength: 1024
+                        maxItems: 64
+                        description: Not supported. Use spec.remotes[].allow[].modes.
                     required:
                       - name
                       - credentials
@@ -1115,6 +1166,15 @@ spec:
                         message: expected an endpoint, which only the providers AWS and GCS can omit
                       - rule: "[has(self.credentials.secretRef), has(self.credentials.webIdentity), has(self.credentials.anonymous) && self.credentials.anonymous].exists_one(way, way)"
                         message: "expected credentials with either secretRef, webIdentity or anonymous: true"
+                      - rule: "!has(self.prefix)"
+                        message: expected spec.remotes[].allow[].prefix instead of this field
+                        fieldPath: .prefix
+                      - rule: "!has(self.mode)"
+                        message: expected spec.remotes[].allow[].modes instead of this field
+                        fieldPath: .mode
+                      - rule: "!has(self.modes)"
+                        message: expected spec.remotes[].allow[].modes instead of this field
+                        fieldPath: .modes
                   maxItems: 64
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
@@ -1688,6 +1748,17 @@ spec:
                               maxItems: 16
                           description: Label selector that spares must match, in addition to the requirements of the pool. Required with `nodes.names`.
                       description: Enables automatic replacement of nodes that are down or marked for removal. If unset, it is disabled.
+                complianceLock:
+                  type: string
+                  maxLength: 1024
+                  description: Not supported. Use spec.allowedNamespaces.complianceLock.
+                rdmaClientNetworks:
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 1024
+                  maxItems: 64
+                  description: Not supported. Use spec.network.rdmaClientNetworks.
               required:
                 - version
                 - pools
@@ -1700,6 +1771,12 @@ spec:
                   message: expected a console host that is not in or below service.domains, where buckets have their hosts
                 - rule: "!has(self.service.websiteDomains) || !self.service.websiteDomains.exists(d, (has(self.console.ingress) && (self.console.ingress.host == d || self.console.ingress.host.endsWith('.' + d))) || (has(self.console.url) && (self.console.url.endsWith('/' + d) || self.console.url.endsWith('.' + d))))"
                   message: expected a console host that is not in or below service.websiteDomains, where buckets have their hosts
+                - rule: "!has(self.complianceLock)"
+                  message: expected spec.allowedNamespaces.complianceLock instead of this field
+                  fieldPath: .complianceLock
+                - rule: "!has(self.rdmaClientNetworks)"
+                  message: expected spec.network.rdmaClientNetworks instead of this field
+                  fieldPath: .rdmaClientNetworks
             status:
               type: object
               properties:
