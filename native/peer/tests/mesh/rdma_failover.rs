@@ -34,7 +34,29 @@ impl LocalRegions for Endpoint {
     fn open(&self, length: usize) -> Result<Box<dyn LocalRegion>, FabricError> {
         let region = LocalRegions::open(&*self.memory, length)?;
         self.nics.regions.borrow_mut().insert(region.remote().key, self.nic);
-        Ok(region)
+        let remote = RemoteRegion {
+            endpoint: format!("nic {}", self.nic).into_bytes(),
+            ..region.remote().clone()
+        };
+        Ok(Box::new(NamedRegion { region, remote }))
+    }
+}
+
+/// As with real NICs, each endpoint has a name of its own.
+struct NamedRegion {
+    region: Box<dyn LocalRegion>,
+    remote: RemoteRegion,
+}
+
+impl LocalRegion for NamedRegion {
+    fn remote(&self) -> &RemoteRegion {
+        &self.remote
+    }
+    fn bytes(&self, length: usize) -> Bytes {
+        self.region.bytes(length)
+    }
+    fn is_free(&mut self) -> bool {
+        self.region.is_free()
     }
 }
 
