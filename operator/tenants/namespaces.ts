@@ -1,4 +1,5 @@
 /** Whether a namespace is enabled for a cluster: the cluster allows it, and the operator may use its Secrets. */
+import { nearestKey } from '../../node/config/nearest-key.ts';
 import type { OpenLakeCluster } from '../api/cluster.ts';
 import { hashOf } from '../desired/hash.ts';
 import type { KubeClient } from '../kube/client.ts';
@@ -44,6 +45,12 @@ type Check = {
 export const isOutdated = (state: NamespaceState | undefined): boolean => state?.lack?.reason === 'RoleBindingOutdated';
 
 const ruleOf = ({ spec }: OpenLakeCluster): string => hashOf([spec.allowedNamespaces]);
+
+/** Whether an unknown field may be meant to exclude namespaces that the known ones admit. A misspelled `complianceLock` is not. */
+function mayExcludeMore(cluster: OpenLakeCluster): boolean {
+  const keys = unknownFieldsOf(cluster, 'allowedNamespaces').map(({ path }) => path.slice('spec.allowedNamespaces.'.length));
+  return keys.some((key) => nearestKey(key, ['complianceLock']) === undefined);
+}
 
 /** A request that fails changes nothing: it enables no namespace, and locks nobody out. */
 export async function checkNamespace(check: Check, context: PassContext): Promise<NamespaceState> {
@@ -123,7 +130,7 @@ function explainUndecided({ cluster, namespace }: Check): Finding {
   const { name, namespace: home } = cluster.metadata;
   const refused = `spec.allowedNamespaces of OpenLakeCluster ${home}/${name} has an unknown field, which an administrator must correct`;
   const unanswered = `the API server has yet to tell whether the namespace ${namespace} is enabled`;
-  return no('NamespaceNotEnabled', unknownFieldsOf(cluster, 'allowedNamespaces').length > 0 ? refused : unanswered);
+  return no('NamespaceNotEnabled', mayExcludeMore(cluster) ? refused : unanswered);
 }
 
 /** After a restart, the statuses tell since when a label is missing, so that it neither skips the grace period nor extends it. */
@@ -138,10 +145,11 @@ function recallLapse({ cluster, members }: Check, nowMs: number): Pick<Namespace
 /** Undefined if it is selected, but an unknown field may be meant to exclude it. */
 async function allows({ cluster, namespace }: Check, client: KubeClient): Promise<boolean | undefined> {
   const { from = 'Same', selector } = specOf(cluster).allowedNamespaces ?? {};
-  if (from === 'All') return true;
+  const selected = mayExcludeMore(cluster) ? undefined : true;
+  if (from === 'All') return selected;
   // Without a selector nothing is selected, or a forgotten line would open the cluster to all.
   if (from === 'Same' || selector === undefined) return false;
   const found = await unless([isNotFound], getObject(client, resources.namespaces, { namespace: undefined, name: namespace }));
   if (found === undefined || describeMismatch(found.metadata?.labels ?? {}, selector) !== undefined) return false;
-  return unknownFieldsOf(cluster, 'allowedNamespaces').length === 0 ? true : undefined;
+  return selected;
 }

@@ -70,6 +70,12 @@ describe('unknown fields', () => {
     for (const rate of ['>50<', '>123456<']) assert.ok((await limits()).includes(rate), rate);
   });
 
+  test('an exception from All admits no further namespace', async () => {
+    const excepting = { except: ['team'], rateLimits: [] };
+    await tenants.restart(() => tenants.allow('All', excepting));
+    assert.match(messageOf(await tenants.apply(bucket('team', 'excepted'), {}, 'NamespaceNotEnabled')), /has an unknown field/);
+  });
+
   test('a misspelled complianceLock denies the lock', async () => {
     const misspelled = { complianceLocks: 'Deny', rateLimits: [] };
     await tenants.restart(() => tenants.allow('All', misspelled));
