@@ -9,7 +9,7 @@ import type { Sample } from '../metrics/definitions.ts';
 import type { LoadSummary } from '../text/load-summary.ts';
 import type { TransferCount } from '../text/transfer-summary.ts';
 import type { NetworkView } from './network-schema.ts';
-import type { HostView } from './schemas.ts';
+import type { HostView, NewDevicesView } from './schemas.ts';
 import type { PeerDrives } from './sets.ts';
 
 /** `reason`: what the node waits for, or why it is not serving. */
@@ -43,6 +43,7 @@ export type NodeState = {
   network?(): NetworkView;
   /** What the RDMA NICs are used for, unless they all do the same. */
   nicUses?(): string | undefined;
+  newRdmaDevices?(): NewDevicesView | undefined;
   /** Asks the other nodes about their drives. Those that do not report are absent. */
   peerDrives?(): Promise<PeerDrives>;
   /** Asks the other nodes too. */

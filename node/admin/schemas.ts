@@ -166,6 +166,9 @@ export const DriveView = Type.Object(
   closed,
 );
 
+/** RDMA devices that the node can use only after a restart. `id` stays the same, also in the next process, until the devices change. */
+const NewDevicesView = Type.Object({ id: Type.String(), names: Type.Array(Type.String()) }, closed);
+
 /** S3 over RDMA: the devices of this node, or why it is unavailable. */
 export const RdmaView = Type.Object(
   {
@@ -180,6 +183,7 @@ export const RdmaView = Type.Object(
     declined: Type.Array(Type.Object({ reason: Type.String(), requests: Type.Integer() }, closed)),
     /** The network interfaces of the NICs, with their MTU. */
     frames: Type.Array(Type.Object({ interface: Type.String(), mtuBytes: Type.Integer() }, closed)),
+    newDevices: Type.Optional(NewDevicesView),
   },
   closed,
 );
@@ -360,6 +364,7 @@ export type SetView = Type.Static<typeof SetView>;
 export type PeerView = Type.Static<typeof PeerView>;
 export type SetsView = Type.Static<typeof SetsView>;
 export type DriveView = Type.Static<typeof DriveView>;
+export type NewDevicesView = Type.Static<typeof NewDevicesView>;
 export type RdmaView = Type.Static<typeof RdmaView>;
 export type LinkView = Type.Static<typeof LinkView>;
 export type InfoView = Type.Static<typeof InfoView>;

@@ -39,6 +39,7 @@ import { StorageNetwork } from './storage-network/storage-network.ts';
 import { StoredLayout } from './stored-layout.ts';
 import { type GoodFiles, validateFiles } from './validate-files.ts';
 import { type Certificates, certificateSamples, changedCertificates, warnOfExpired } from './watchers/certificates.ts';
+import { type DeviceWatch, watchDevices } from './watchers/device-watch.ts';
 import { watchStatus } from './watchers/status-watch.ts';
 
 /** Time for the drives to flush after the last request. */
@@ -81,6 +82,7 @@ export class StorageNode {
   /** Resolves when the last configuration was saved, or saving failed. */
   #kept: Promise<void> = Promise.resolve();
   #watch: Disposable | undefined;
+  #devices: DeviceWatch | undefined;
   /** Ends the time in which an unready node still takes connections. */
   readonly #hurry = Promise.withResolvers<void>();
 
@@ -115,6 +117,7 @@ export class StorageNode {
     if (this.#isEnding()) return;
     const config = this.#config;
     const [certificates, configState] = [this.#good, this.#configState];
+    this.#devices = watchDevices(config, log);
     const { uses, ...rdma } = prepareRdma(config, log);
     this.#nicUses = uses;
     this.#engine = await startEngine({
@@ -319,6 +322,7 @@ export class StorageNode {
     }
     await within(STOP_TIMEOUT_MS, this.#kept);
     this.#phase = 'stopped';
+    this.#devices?.[Symbol.dispose]();
     await this.#ports.close();
     log.info('stopped');
   }
@@ -366,6 +370,7 @@ export class StorageNode {
       status: async () => amongMembers(await started().status(), this.#config),
       network: () => this.#network.view(),
       nicUses: () => this.#nicUses,
+      newRdmaDevices: () => this.#devices?.found(),
       peerDrives: () => this.#overview.peerDrives(),
       clusterLoad: async () => (await this.#overview.clusterStatus()).load,
       recentTransfers: (status) => this.#overview.recentTransfers(status),

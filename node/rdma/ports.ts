@@ -40,15 +40,16 @@ const IPOIB_TYPE = '32';
 export function readDevices(root = '/', addressesOf: AddressesOf = hostAddresses): readonly Device[] {
   const sysfs = sysfsAt(root);
   const open = openDevices(sysfs);
-  return sysfs.list(DEVICES).map((name) => {
-    const folders = sysfs.list(DEVICES, name, 'ports').map((number) => `${DEVICES}/${name}/ports/${number}`);
-    return {
-      name,
-      interfaces: [...new Set([...interfacesOf(sysfs, name), ...folders.flatMap((folder) => interfacesOfPort(sysfs, folder))])],
-      ports: folders.map((folder) => readPort(sysfs, folder, addressesOf)),
-      isOpen: open.includes(name),
-    };
-  });
+  return sysfs.list(DEVICES).map((name) => ({ ...readDevice(sysfs, name, addressesOf), isOpen: open.includes(name) }));
+}
+
+export function readDevice(sysfs: Sysfs, name: string, addressesOf: AddressesOf = hostAddresses): Omit<Device, 'isOpen'> {
+  const folders = sysfs.list(DEVICES, name, 'ports').map((number) => `${DEVICES}/${name}/ports/${number}`);
+  return {
+    name,
+    interfaces: [...new Set([...interfacesOf(sysfs, name), ...folders.flatMap((folder) => interfacesOfPort(sysfs, folder))])],
+    ports: folders.map((folder) => readPort(sysfs, folder, addressesOf)),
+  };
 }
 
 function readPort(sysfs: Sysfs, folder: string, addressesOf: AddressesOf): Port {
@@ -107,7 +108,7 @@ function roceBindings(sysfs: Sysfs, folder: string): readonly Binding[] {
   });
 }
 
-function openDevices(sysfs: Sysfs): readonly string[] {
+export function openDevices(sysfs: Sysfs): readonly string[] {
   const files = sysfs.list('sys/class/infiniband_verbs').filter((file) => sysfs.has('dev/infiniband', file));
   return files.map((file) => sysfs.read('sys/class/infiniband_verbs', file, 'ibdev'));
 }

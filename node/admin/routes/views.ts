@@ -52,11 +52,12 @@ export function addViewRoutes(server: TypedServer, state: NodeState): void {
       const recommended = recommendedMemoryBytes(config.drives);
       const memoryShortage = shortageOf(config, status);
       const links = viewLinks(status);
+      const newDevices = state.newRdmaDevices?.();
       return {
         node: { id: config.node.id, name: config.node.name },
         version: state.version,
         engine: { kind: status.engineKind, reason: status.engineReason },
-        rdma: viewRdma(status.rdma, state.nicUses?.()),
+        rdma: { ...viewRdma(status.rdma, state.nicUses?.()), ...(newDevices && { newDevices }) },
         ...(state.network && { network: state.network() }),
         cores: status.cores,
         ...(recommended > config.io.memory_bytes && { recommendedMemoryBytes: recommended }),
