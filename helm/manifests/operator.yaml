@@ -3145,7 +3145,7 @@ spec:
                     cause:
                       type: string
                       maxLength: 256
-                      description: Spec fields whose change caused the restart, if known.
+                      description: What caused the restart, such as changed spec fields, if known.
                     current:
                       type: integer
                       description: ID of the member that is restarting. Recorded before its pod is deleted.
@@ -3226,6 +3226,36 @@ spec:
                       - resource
                   maxItems: 256
                   description: RDMA device plugin resources of each pool, selected together with its members.
+                rdmaReturns:
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      nodeName:
+                        type: string
+                        maxLength: 253
+                      podUid:
+                        type: string
+                        maxLength: 64
+                        description: The pod that is to be restarted.
+                      due:
+                        type: array
+                        items:
+                          type: string
+                          maxLength: 255
+                        maxItems: 64
+                        description: Device plugin resources, or the ID of the devices that the node reports, for which the pod is to be restarted.
+                      spent:
+                        type: array
+                        items:
+                          type: string
+                          maxLength: 255
+                        maxItems: 64
+                        description: Those that cause no further restart until they appear again.
+                    required:
+                      - nodeName
+                  maxItems: 256
+                  description: Restarts for RDMA devices that appeared after a pod had started, by node.
                 certificates:
                   type: array
                   items:

@@ -69,7 +69,7 @@ const Rollout = Type.Object({
   id: Type.String({ maxLength: 64 }),
   done: Type.Integer(),
   total: Type.Integer(),
-  cause: Type.Optional(Type.String({ maxLength: 256, description: 'Spec fields whose change caused the restart, if known.' })),
+  cause: Type.Optional(Type.String({ maxLength: 256, description: 'What caused the restart, such as changed spec fields, if known.' })),
   current: Type.Optional(Type.Integer({ description: 'ID of the member that is restarting. Recorded before its pod is deleted.' })),
   currentSince: Type.Optional(Type.String({ maxLength: 40 })),
   currentDrives: Type.Optional(Type.Integer({ description: 'Number of its drives that were serving before the restart.' })),
@@ -77,6 +77,15 @@ const Rollout = Type.Object({
   first: Type.Optional(Type.Integer({ description: 'ID of the member that was restarted first (the canary).' })),
   blockedReason: Type.Optional(Type.String({ maxLength: 64 })),
   blockedMessage: Type.Optional(Type.String({ maxLength: 512 })),
+});
+
+const Appearances = (description: string) => Type.Optional(Type.Array(Type.String({ maxLength: 255 }), { maxItems: 64, description }));
+
+const RdmaReturn = Type.Object({
+  nodeName: Type.String({ maxLength: 253 }),
+  podUid: Type.Optional(Type.String({ maxLength: 64, description: 'The pod that is to be restarted.' })),
+  due: Appearances('Device plugin resources, or the ID of the devices that the node reports, for which the pod is to be restarted.'),
+  spent: Appearances('Those that cause no further restart until they appear again.'),
 });
 
 const SetAssignment = Type.Object({
@@ -211,6 +220,9 @@ export const StatusSchema = Type.Object(
         description: 'RDMA device plugin resources of each pool, selected together with its members.',
       }),
     ),
+    rdmaReturns: Type.Optional(
+      Type.Array(RdmaReturn, { maxItems: 256, description: 'Restarts for RDMA devices that appeared after a pod had started, by node.' }),
+    ),
     certificates: Type.Optional(
       Type.Array(Type.Object({ name: Type.String({ maxLength: 253 }), notAfter: Type.String({ maxLength: 40 }) }), {
         maxItems: 4,
@@ -258,6 +270,7 @@ export type Condition = Type.Static<typeof Condition>;
 export type RolloutStatus = Type.Static<typeof Rollout>;
 export type MemberStatus = Type.Static<typeof Member>;
 export type LayoutStatus = Type.Static<typeof LayoutSchema>;
+export type RdmaReturn = Type.Static<typeof RdmaReturn>;
 export type Restarting = Type.Static<typeof Restarting>;
 
 /** All members that a rollout is restarting. */

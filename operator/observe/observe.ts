@@ -4,9 +4,9 @@
  * The resource itself is read from the API server, because a pass acts on the status that the previous one wrote. Most other objects come
  * from the informer caches (caches.ts), and members are queried through their admin API.
  */
-import type { KubernetesObject, V1DaemonSet, V1Deployment, V1Secret } from '@kubernetes/client-node';
+import type { KubernetesObject, V1Secret } from '@kubernetes/client-node';
 import { hashOfLaterKeys, LATER_FILE } from '../../node/config/later-keys.ts';
-import { CLUSTER_ID_LABEL, MASTER_KEY_LABEL, RESTART_FIELDS, REVISION } from '../api/annotations.ts';
+import { CLUSTER_ID_LABEL, MASTER_KEY_LABEL } from '../api/annotations.ts';
 import { GROUP } from '../api/cluster.ts';
 import { type RemoteSpec, secretsOfRemotes } from '../api/remotes.ts';
 import type { ClusterStatus, MemberStatus } from '../api/status.ts';
@@ -32,12 +32,13 @@ import {
 import { fetchAnswers } from './admin-client.ts';
 import { readAppliedClusterId, readAppliedHashes, readAppliedSecrets } from './applied-config.ts';
 import type { Caches, NamespaceCaches } from './caches.ts';
+import { observeChild } from './children.ts';
 import { generateMasterKey, generateSecrets } from './generate-secrets.ts';
 import { explainPods, lastWarnings } from './last-warnings.ts';
 import { observeNode } from './nodes.ts';
 import { type AdminTls, adminTlsOf } from './pinned-connection.ts';
 import { observePlatform } from './platform.ts';
-import { devicesOf, observePod } from './pods.ts';
+import { observePod } from './pods.ts';
 
 export type ObserveOptions = {
   readonly client: KubeClient;
@@ -192,25 +193,7 @@ function observeChildren(caches: NamespaceCaches, cluster: ObservedCluster, unca
   const objects: readonly KubernetesObject[] = [daemonSets, deployments, disruptionBudgets, services, serviceAccounts, secrets].flatMap(
     (informer): readonly KubernetesObject[] => informer.list(),
   );
-  return [...objects, ...uncached]
-    .filter((object) => isChildOf(object, cluster))
-    .map((child) => {
-      const { kind = '', metadata } = child;
-      const template = kind === 'DaemonSet' ? (child as V1DaemonSet).spec?.template : undefined;
-      const { [REVISION]: revision, [RESTART_FIELDS]: restartFields } = template?.metadata?.annotations ?? {};
-      const image = template?.spec?.containers[0]?.image;
-      const devices = template === undefined ? undefined : devicesOf(template.spec);
-      const failure = kind === 'Deployment' ? failureOf(child as V1Deployment) : undefined;
-      const isOrphan = !isControlledBy(child, cluster);
-      return { kind, name: metadata?.name ?? '', uid: metadata?.uid ?? '', isOrphan, revision, restartFields, image, devices, failure };
-    });
-}
-
-function failureOf({ metadata, status }: V1Deployment): string | undefined {
-  const condition = status?.conditions?.find(({ type }) => type === 'ReplicaFailure');
-  // Each attempt names another pod.
-  const message = condition?.message?.replace(/^pods "[^"]*"/, 'the pod');
-  return status?.observedGeneration === metadata?.generation && condition?.status === 'True' ? message : undefined;
+  return [...objects, ...uncached].filter((object) => isChildOf(object, cluster)).map((child) => observeChild(child, cluster));
 }
 
 /** Why pools lack pods, by pool. */

@@ -47,6 +47,7 @@ export function beginDraft(snapshot: Snapshot): Draft {
       candidates: [],
       rollout: recorded.rollout,
       rdma: recorded.rdma ?? [],
+      rdmaReturns: recorded.rdmaReturns ?? [],
       certificates: recorded.certificates ?? [],
       s3Certificate: recorded.s3Certificate,
       isS3Private: recorded.endpoints?.admin?.startsWith('https:') === true,

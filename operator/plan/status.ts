@@ -27,6 +27,7 @@ export type StatusInput = ProgressInput & {
   readonly rebalance: RebalanceStatus | undefined;
   readonly candidates: NonNullable<ClusterStatus['candidates']>;
   readonly rdma: NonNullable<ClusterStatus['rdma']>;
+  readonly rdmaReturns: NonNullable<ClusterStatus['rdmaReturns']>;
   readonly certificates: NonNullable<ClusterStatus['certificates']>;
   readonly s3Certificate: ClusterStatus['s3Certificate'];
   /** Whether nodes reject S3 clients without TLS. */
@@ -75,6 +76,7 @@ export function buildStatus(input: StatusInput): ClusterStatus {
     ...deadline,
     ...(input.rollout === undefined ? {} : { rollout: input.rollout }),
     ...(members.length === 0 ? {} : { rdma: input.rdma }),
+    ...(input.rdmaReturns.length === 0 ? {} : { rdmaReturns: input.rdmaReturns }),
     ...(input.certificates.length === 0 ? {} : { certificates: input.certificates }),
     ...(input.s3Certificate === undefined ? {} : { s3Certificate: input.s3Certificate }),
     ...(input.masterKeys.length === 0 ? {} : { masterKeys: [...input.masterKeys] }),

@@ -7,6 +7,13 @@ import type { ObservedNode } from '../snapshot.ts';
 const DRIVER_UPGRADES = ['nvidia.com/gpu-driver-upgrade-state', 'nvidia.com/ofed-driver-upgrade-state'] as const;
 const IDLE_UPGRADES: readonly string[] = ['', 'upgrade-required', 'upgrade-done'];
 
+/** NVIDIA's Network Operator sets it to `true` until it has built and loaded the driver of the NICs. */
+export const OFED_WAIT = 'network.nvidia.com/operator.mofed.wait';
+
+export function isDriverLoading({ labels }: Pick<ObservedNode, 'labels'>): boolean {
+  return labels[OFED_WAIT] === 'true';
+}
+
 /** Taints with which autoscalers and cloud providers announce that a machine goes away. They do not cordon it. */
 const REMOVAL_TAINTS: readonly string[] = [
   'karpenter.sh/disrupted',

@@ -7,6 +7,7 @@ import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { PoolSpec } from '../../api/pool.ts';
 import type { MemberStatus } from '../../api/status.ts';
 import { type Toleration, taintText, tolerationsOf, untoleratedTaint } from '../../desired/tolerations.ts';
+import { isDriverLoading, OFED_WAIT } from '../health/machine.ts';
 import { describeMismatch } from '../match-labels.ts';
 import type { Candidate } from '../snapshot.ts';
 import { isRdmaResource } from './rdma.ts';
@@ -38,7 +39,6 @@ const RDMA_LABELS = [
   'feature.node.kubernetes.io/pci-0200_15b3.present',
   'feature.node.kubernetes.io/pci-0207_15b3.present',
 ] as const;
-const OFED_WAIT = 'network.nvidia.com/operator.mofed.wait';
 
 /** Members for every pool. Those in `members` stay as they are, and new ids continue after the highest, from `firstId` at least. */
 export function chooseMembers(
@@ -102,7 +102,7 @@ export function whyNotEligible(
   if (gpu === 'Require' && !hasGpu(node))
     return `has no GPU: none of the labels ${GPU_LABELS.join(', ')} and no ${GPU_RESOURCES.join(' or ')}`;
   if (rdma === 'Require' && !hasRdma(node)) return `has no RDMA: none of the labels ${RDMA_LABELS.join(', ')} and no RDMA resource`;
-  if (rdma !== 'Ignore' && node.labels[OFED_WAIT] === 'true') return `its network driver is not ready: ${OFED_WAIT}=true`;
+  if (rdma !== 'Ignore' && isDriverLoading(node)) return `its network driver is not ready: ${OFED_WAIT}=true`;
   const lacking = pool.nodes.resources?.find((name) => !node.resources.includes(name));
   if (lacking !== undefined) return `has no allocatable ${lacking}`;
   return node.unfit ?? whyTainted(node, options.tolerations);

@@ -76,6 +76,7 @@ export function placeMembers(draft: Draft, input: ClusterInput): PlacedCluster |
   }
   const { members, layout, children } = result;
   draft.status.members = gatherMembers(members, draft.snapshot);
+  draft.status.rdmaReturns = [...devices.returns];
   const isGuess = resource.spec.adopt !== undefined && known.members.length === 0;
   draft.status.layout = isGuess ? { ...layout, provisional: true } : layout;
   const whyImpossible: PlacedCluster['whyImpossible'] = (grown) => {

@@ -6,6 +6,7 @@
  */
 import { setsOf } from '../../../node/layout/safety.ts';
 import type { Reason } from '../../api/reasons.ts';
+import type { RdmaDevices } from '../health/devices.ts';
 import { whyLeaving } from '../health/machine.ts';
 import type { ObservedMember } from '../health/members.ts';
 import type { ObservedPod } from '../snapshot.ts';
@@ -19,6 +20,7 @@ export type BatchInput = GateInput & {
   readonly marked: readonly number[];
   /** IDs of those whose new pod may fit into a quota alone, but not with others. */
   readonly growing: ReadonlySet<number>;
+  readonly devices?: Pick<RdmaDevices, 'waiting' | 'returning'>;
   readonly maxMembers: number;
 };
 
@@ -65,7 +67,7 @@ function rank({ member, pod, node }: Target, { obstacles, marked }: BatchInput):
 
 function restartsAlone(target: Target, input: BatchInput): boolean {
   // The template may omit an RDMA device for such a pod (health/devices.ts), which the others would lose too.
-  if (!target.pod.running) return true;
+  if (!target.pod.running || input.devices?.returning.get(target.member.id)?.isAlone === true) return true;
   if (input.growing.has(target.member.id)) return true;
   // A set that loses its quorum may be the home of a bucket's record. The sets with its copies must then keep theirs.
   return whyUnsafe(target, input, { keep: 'Writable', approved: false }) !== undefined;

@@ -28,7 +28,7 @@ export type RolloutInput = Omit<GateInput, 'approved' | 'previous'> & {
   readonly lastTemplates: ReadonlyMap<string, LastTemplate>;
   /** Hash of the configuration by node name. */
   readonly configHashes: ReadonlyMap<string, string>;
-  readonly devices?: Pick<RdmaDevices, 'waiting'>;
+  readonly devices?: Pick<RdmaDevices, 'waiting' | 'returning'>;
   readonly growing: BatchInput['growing'];
   readonly recorded: RolloutStatus | undefined;
 };
@@ -95,11 +95,12 @@ function idsOf(members: readonly ObservedMember[]): number[] {
   return members.map(({ member }) => member.id);
 }
 
-/** Whether a pod is of an older template, cannot get a device or a capability, or read a configuration with keys that wait for a restart. */
+/** Whether a pod is of an older template, cannot start as it is, would gain a device, or has configuration keys that wait for a restart. */
 function isStale({ member, pod, answer }: ObservedMember, input: RolloutInput): boolean {
   if (pod === undefined || pod.deletedAtMs !== undefined) return false;
   if (pod.revision !== input.templates[member.pool]?.revision) return true;
   if (input.devices?.waiting.includes(pod.name) === true || failsWithNeedlessCapability(pod, input)) return true;
+  if (input.devices?.returning.has(member.id) === true) return true;
   return keysOf(answer).length > 0 && answer?.config?.hash === input.configHashes.get(member.nodeName);
 }
 
@@ -126,12 +127,13 @@ function keysOf(answer: ObservedMember['answer']): string[] {
 }
 
 /** Names of the changed fields that cause the restart. A pod from operator 0.1.0 does not record its fields; its template may. */
-function causeOf(stale: readonly ObservedMember[], { templates, lastTemplates }: RolloutInput): string {
+function causeOf(stale: readonly ObservedMember[], { templates, lastTemplates, devices }: RolloutInput): string {
   const names = stale.flatMap(({ member, pod, answer }) => {
     const last = lastTemplates.get(member.pool);
     const before = pod?.restartFields || (last?.revision === pod?.revision ? last?.fields : undefined);
     const fields = templates[member.pool]?.restartFields ?? '';
-    return [...(before === undefined ? [] : changedFields(before, fields)), ...keysOf(answer)];
+    const isForDevices = devices?.returning.has(member.id) === true && pod?.revision === templates[member.pool]?.revision;
+    return [...(before === undefined ? [] : changedFields(before, fields)), ...keysOf(answer), ...(isForDevices ? ['RDMA devices'] : [])];
   });
   return [...new Set(names)].join(', ').slice(0, 256);
 }
@@ -162,13 +164,17 @@ function withoutBatch(rollout: RolloutStatus): RolloutStatus {
 function startOrContinue(stale: readonly ObservedMember[], input: RolloutInput): RolloutStatus {
   const { recorded } = input;
   const goal = hashOf(Object.fromEntries(Object.entries(input.templates).map(([pool, { revision }]) => [pool, revision]))).slice(0, 12);
-  const isSame = recorded !== undefined && (stale.length === 0 || recorded.id === goal);
+  // A restart for devices leaves the templates as they are, but must not inherit the approval or the canary of a finished rollout.
+  const returning = stale.filter(({ member }) => input.devices?.returning.has(member.id) === true).map(({ pod }) => pod?.uid);
+  const isFinished = recorded?.current === undefined && recorded?.done === recorded?.total;
+  const isNew = isFinished && returning.length > 0;
+  const isSame = recorded !== undefined && (stale.length === 0 || (recorded.id.startsWith(goal) && !isNew));
   if (!isSame || recorded === undefined) {
     const { current, currentSince, currentDrives, concurrent } = recorded ?? {};
     const carried = Object.entries(current === undefined ? {} : { current, currentSince, currentDrives, concurrent });
     const cause = causeOf(stale, input);
     return {
-      id: goal,
+      id: isNew ? `${goal}-${hashOf(returning).slice(0, 6)}` : goal,
       done: 0,
       total: stale.length,
       ...(cause === '' ? {} : { cause }),

@@ -77,10 +77,10 @@ for (const [reason, lacking] of [
     snapshot = withPod(after(snapshot, pass), 'node-2', { revision, devices: [] });
     pass = planPass(snapshot);
     assert.deepEqual([asks(pass), deletions(pass)], [true, []]);
-    snapshot = offering(after(snapshot, pass), []);
+    snapshot = after(snapshot, pass);
     for (let turn = 0; turn < 3; turn += 1) {
       pass = planPass(snapshot);
-      assert.deepEqual([asks(pass), deletions(pass)], [true, []], 'a pod that runs without keeps running');
+      assert.deepEqual([asks(pass), deletions(pass)], [true, []], 'it keeps running while no device appears');
       snapshot = after(snapshot, pass);
     }
   });

@@ -1,0 +1,32 @@
+/** Extracts what planning needs from a child of the resource. */
+import type { KubernetesObject, V1DaemonSet, V1Deployment } from '@kubernetes/client-node';
+import { RESTART_FIELDS, REVISION } from '../api/annotations.ts';
+import { isControlledBy } from '../desired/ownership.ts';
+import type { ObservedChild, ObservedCluster } from '../plan/snapshot.ts';
+import { devicesOf } from './pods.ts';
+
+export function observeChild(child: KubernetesObject, cluster: ObservedCluster): ObservedChild {
+  const { kind = '', metadata } = child;
+  return {
+    kind,
+    name: metadata?.name ?? '',
+    uid: metadata?.uid ?? '',
+    isOrphan: !isControlledBy(child, cluster),
+    ...(kind === 'DaemonSet' && templateOf(child as V1DaemonSet)),
+    ...(kind === 'Deployment' && { failure: failureOf(child as V1Deployment) }),
+  };
+}
+
+function templateOf({ spec }: V1DaemonSet): Partial<ObservedChild> {
+  if (spec === undefined) return {};
+  const { template } = spec;
+  const { [REVISION]: revision, [RESTART_FIELDS]: restartFields } = template.metadata?.annotations ?? {};
+  return { revision, restartFields, image: template.spec?.containers[0]?.image, devices: devicesOf(template.spec) };
+}
+
+function failureOf({ metadata, status }: V1Deployment): string | undefined {
+  const condition = status?.conditions?.find(({ type }) => type === 'ReplicaFailure');
+  // Each attempt names another pod.
+  const message = condition?.message?.replace(/^pods "[^"]*"/, 'the pod');
+  return status?.observedGeneration === metadata?.generation && condition?.status === 'True' ? message : undefined;
+}
