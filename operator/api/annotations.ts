@@ -16,6 +16,9 @@ export const REVISION = `${GROUP}/revision`;
 /** On pods and their template: hashes of the fields whose changes require a restart. */
 export const RESTART_FIELDS = `${GROUP}/restart-fields`;
 
+/** On pods and their template: the names of its pull Secrets, separated by spaces. An admission webhook may replace those of the spec. */
+export const PULL_SECRETS: string = `${GROUP}/pull-secrets`;
+
 /**
  * On a storage pod: identifies the configuration in its Secret, so that the kubelet refreshes the volume (plan/children/config-refresh.ts).
  */

@@ -17,7 +17,7 @@ import type {
   V1VolumeProjection,
 } from '@kubernetes/client-node';
 import { SERVICE_ACCOUNT_FOLDER, VAULT_TOKEN_FILE } from '../../node/runtime/service-account.ts';
-import { RESTART_FIELDS, REVISION } from '../api/annotations.ts';
+import { PULL_SECRETS, RESTART_FIELDS, REVISION } from '../api/annotations.ts';
 import type { ClusterSpec, OpenLakeCluster } from '../api/cluster.ts';
 import type { PoolSpec } from '../api/pool.ts';
 import { parseBytes } from '../api/quantity.ts';
@@ -35,7 +35,7 @@ const GRACE_SECONDS = 35;
 export function poolDaemonSet(input: DesiredInput, pool: PoolSpec): V1DaemonSet {
   const { cluster } = input;
   const labels = poolLabels(cluster, pool.name);
-  const { pod } = cluster.spec;
+  const { pod, image } = cluster.spec;
   const metadata = childMetadata(cluster, daemonSetName(cluster, pool.name));
   const fields = describeFields(cluster.spec, { pool, devices: input.rdmaResources?.[pool.name] ?? [] });
   const marks = { [REVISION]: chooseRevision(fields, input.templates?.get(pool.name)), [RESTART_FIELDS]: fields };
@@ -49,7 +49,7 @@ export function poolDaemonSet(input: DesiredInput, pool: PoolSpec): V1DaemonSet 
       template: {
         metadata: {
           labels: { ...pod.labels, ...labels },
-          annotations: { ...pod.annotations, ...marks },
+          annotations: { ...pod.annotations, ...marks, ...(image.pullSecrets && { [PULL_SECRETS]: image.pullSecrets.join(' ') }) },
         },
         spec: podSpec(input, pool),
       },

@@ -1,6 +1,6 @@
 /** Extracts what planning needs from a storage or guard pod. */
 import type { V1Pod, V1PodSpec } from '@kubernetes/client-node';
-import { CONFIG_NEWS, RESTART_FIELDS, REVISION } from '../api/annotations.ts';
+import { CONFIG_NEWS, PULL_SECRETS, RESTART_FIELDS, REVISION } from '../api/annotations.ts';
 import { GROUP } from '../api/cluster.ts';
 import { readQuantity } from '../api/quantity.ts';
 import type { Toleration } from '../desired/tolerations.ts';
@@ -30,6 +30,7 @@ export function observePod(pod: V1Pod): ObservedPod {
     terminationMessage: terminationMessageOf(pod),
     unschedulableSinceMs: unschedulableSince(pod),
     ...demandsOf(spec),
+    pullSecrets: pullSecretsOf(pod),
     createdAtMs: asMs(metadata?.creationTimestamp ?? new Date(0)),
   };
 }
@@ -56,6 +57,11 @@ function usageOf(spec: V1PodSpec | undefined): Record<string, number> {
 /** The device plugin resources that the container requests. Only these have a domain prefix. */
 export function devicesOf(spec: V1PodSpec | undefined): string[] {
   return Object.keys(spec?.containers[0]?.resources?.limits ?? {}).filter((name) => name.includes('/'));
+}
+
+function pullSecretsOf({ metadata, spec }: V1Pod): string[] {
+  const ofTemplate = metadata?.annotations?.[PULL_SECRETS]?.split(' ') ?? [];
+  return [...new Set([...ofTemplate, ...(spec?.imagePullSecrets ?? []).flatMap(({ name }) => name ?? [])])];
 }
 
 function marksOf(annotations: Readonly<Record<string, string>> = {}): Pick<ObservedPod, 'revision' | 'restartFields' | 'configNews'> {

@@ -80,6 +80,8 @@ export type ObservedPod = {
   readonly configNews: string;
   /** Linux capabilities that its container adds. */
   readonly capabilities?: readonly string[];
+  /** The image pull Secrets that it has, or that its template had. */
+  readonly pullSecrets?: readonly string[];
   /** The device plugin resources that it requests. */
   readonly devices?: readonly string[];
   /** What a ResourceQuota charges for it, by names such as `limits.cpu`. */

@@ -25,7 +25,8 @@ export function planRestart(draft: Draft, { resource, layout, children, devices 
       const template = children.daemonSets[index]?.spec?.template;
       const annotations = template?.metadata?.annotations ?? {};
       const capabilities = template?.spec?.containers[0]?.securityContext?.capabilities?.add ?? [];
-      return [pool.name, { revision: annotations[REVISION] ?? '', restartFields: annotations[RESTART_FIELDS] ?? '', capabilities }];
+      const { [REVISION]: revision = '', [RESTART_FIELDS]: restartFields = '' } = annotations;
+      return [pool.name, { revision, restartFields, capabilities, pullSecrets: resource.spec.image.pullSecrets ?? [] }];
     }),
   );
   const templateOf = (pool: string): V1DaemonSet | undefined =>

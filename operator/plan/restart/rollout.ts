@@ -23,7 +23,7 @@ export type RolloutInput = Omit<GateInput, 'approved' | 'previous'> & {
   /** Value of the annotation that approves a rollout. */
   readonly approval: string | undefined;
   /** The desired pod template, by pool. */
-  readonly templates: Readonly<Record<string, Pick<ObservedPod, 'revision' | 'restartFields' | 'capabilities'>>>;
+  readonly templates: Readonly<Record<string, Pick<ObservedPod, 'revision' | 'restartFields' | 'capabilities' | 'pullSecrets'>>>;
   /** The pod template of the DaemonSets on the API server, by pool. */
   readonly lastTemplates: ReadonlyMap<string, LastTemplate>;
   /** Hash of the configuration by node name. */
@@ -100,7 +100,7 @@ function isStale({ member, pod, answer }: ObservedMember, input: RolloutInput): 
   if (pod === undefined || pod.deletedAtMs !== undefined) return false;
   if (pod.revision !== input.templates[member.pool]?.revision) return true;
   if (input.devices?.waiting.includes(pod.name) === true || failsWithNeedlessCapability(pod, input)) return true;
-  if (input.devices?.returning.has(member.id) === true) return true;
+  if (input.devices?.returning.has(member.id) === true || failsWithoutPullSecret(pod, input)) return true;
   return keysOf(answer).length > 0 && answer?.config?.hash === input.configHashes.get(member.nodeName);
 }
 
@@ -114,6 +114,12 @@ function failsWithNeedlessCapability(pod: ObservedPod, { templates }: RolloutInp
   return (
     fails && pod.capabilities?.includes('SYS_RESOURCE') === true && templates[pod.pool]?.capabilities?.includes('SYS_RESOURCE') !== true
   );
+}
+
+/** Pull Secrets are no restart field, as a running pod does not need them. But they cannot be added to a pod that exists. */
+function failsWithoutPullSecret(pod: ObservedPod, { templates }: RolloutInput): boolean {
+  const fails = !pod.running && /^(?:ErrImagePull|ImagePullBackOff)/.test(pod.trouble);
+  return fails && templates[pod.pool]?.pullSecrets?.some((name) => pod.pullSecrets?.includes(name) !== true) === true;
 }
 
 /**
