@@ -16,6 +16,12 @@ export const REVISION = `${GROUP}/revision`;
 /** On pods and their template: hashes of the fields whose changes require a restart. */
 export const RESTART_FIELDS = `${GROUP}/restart-fields`;
 
+/** On a pod template, set by `kubectl rollout restart`. */
+export const RESTARTED_AT = 'kubectl.kubernetes.io/restartedAt';
+
+/** On a pod template: the value of RESTARTED_AT that asks for no restart (desired/revision.ts). */
+export const IGNORED_RESTART: string = `${GROUP}/ignored-restart`;
+
 /** On pods and their template: the names of its pull Secrets, separated by spaces. An admission webhook may replace those of the spec. */
 export const PULL_SECRETS: string = `${GROUP}/pull-secrets`;
 

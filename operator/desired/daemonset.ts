@@ -17,7 +17,7 @@ import type {
   V1VolumeProjection,
 } from '@kubernetes/client-node';
 import { SERVICE_ACCOUNT_FOLDER, VAULT_TOKEN_FILE } from '../../node/runtime/service-account.ts';
-import { PULL_SECRETS, RESTART_FIELDS, REVISION } from '../api/annotations.ts';
+import { IGNORED_RESTART, PULL_SECRETS, RESTART_FIELDS, REVISION } from '../api/annotations.ts';
 import type { ClusterSpec, OpenLakeCluster } from '../api/cluster.ts';
 import type { PoolSpec } from '../api/pool.ts';
 import { parseBytes } from '../api/quantity.ts';
@@ -26,7 +26,7 @@ import { imageOf } from './image.ts';
 import { CONFIG_MOUNT, childMetadata, configSecretName, daemonSetName, poolLabels, STATE_MOUNT, serviceAccountName } from './names.ts';
 import { priorityOf } from './priority.ts';
 import { tokenAudiences, tokenFileOf } from './remote-tokens.ts';
-import { chooseRevision, describeFields } from './revision.ts';
+import { chooseRevision, describeFields, restartRequest } from './revision.ts';
 import { tolerationsOf } from './tolerations.ts';
 
 /** Shutdown takes up to 33 s: a 3 s delay, 20 s to drain requests, 10 s to close drives. After the grace period a node is killed. */
@@ -35,10 +35,8 @@ const GRACE_SECONDS = 35;
 export function poolDaemonSet(input: DesiredInput, pool: PoolSpec): V1DaemonSet {
   const { cluster } = input;
   const labels = poolLabels(cluster, pool.name);
-  const { pod, image } = cluster.spec;
+  const { pod } = cluster.spec;
   const metadata = childMetadata(cluster, daemonSetName(cluster, pool.name));
-  const fields = describeFields(cluster.spec, { pool, devices: input.rdmaResources?.[pool.name] ?? [] });
-  const marks = { [REVISION]: chooseRevision(fields, input.templates?.get(pool.name)), [RESTART_FIELDS]: fields };
   return {
     apiVersion: 'apps/v1',
     kind: 'DaemonSet',
@@ -49,11 +47,24 @@ export function poolDaemonSet(input: DesiredInput, pool: PoolSpec): V1DaemonSet 
       template: {
         metadata: {
           labels: { ...pod.labels, ...labels },
-          annotations: { ...pod.annotations, ...marks, ...(image.pullSecrets && { [PULL_SECRETS]: image.pullSecrets.join(' ') }) },
+          annotations: { ...pod.annotations, ...restartMarks(input, pool) },
         },
         spec: podSpec(input, pool),
       },
     },
+  };
+}
+
+/** The annotations by which the operator decides whether a pod restarts. */
+function restartMarks({ cluster: { spec }, templates, rdmaResources }: DesiredInput, pool: PoolSpec): Record<string, string> {
+  const last = templates?.get(pool.name);
+  const { restartedAt, ignored } = restartRequest(spec, last);
+  const fields = describeFields(spec, { pool, devices: rdmaResources?.[pool.name] ?? [], restartedAt });
+  return {
+    [REVISION]: chooseRevision(fields, last),
+    [RESTART_FIELDS]: fields,
+    [IGNORED_RESTART]: ignored,
+    ...(spec.image.pullSecrets && { [PULL_SECRETS]: spec.image.pullSecrets.join(' ') }),
   };
 }
 

@@ -4,7 +4,10 @@
  * The template has an annotation with a short hash of each such field, and one with its revision. Pods restart if their revision differs
  * from that of the template, and the revision stays while the fields stay. So another release of the operator may change the template, and
  * no pod restarts for it. Pods get the new template when they restart for another reason.
+ *
+ * The time that `kubectl rollout restart` writes into the template counts as such a field.
  */
+import { RESTARTED_AT } from '../api/annotations.ts';
 import { type ClusterSpec, SpecSchema } from '../api/cluster.ts';
 import { Pool, type PoolSpec } from '../api/pool.ts';
 import { hashOf } from './hash.ts';
@@ -16,7 +19,13 @@ export type LastTemplate = {
   readonly revision: string;
   /** What `describeFields` wrote. Undefined in a template of 0.1.0, whose revision is kept. */
   readonly fields: string | undefined;
+  /** When `kubectl rollout restart` last ran. */
+  readonly restartedAt?: string | undefined;
+  /** What `restartRequest` ignored. Undefined in a template of 0.5.0 or earlier. */
+  readonly ignoredRestart?: string | undefined;
 };
+
+type FieldSources = { readonly pool: PoolSpec; readonly devices: readonly string[]; readonly restartedAt?: string | undefined };
 
 /** The hash of each field whose change requires a restart, by name. */
 type Fields = ReadonlyMap<string, string>;
@@ -27,7 +36,7 @@ const HASH_LENGTH = 8;
 const COMBINED = ['image', 'transport.rdma', 'pools.drives', 'encryption.kms.kubernetesAuth', 'remotes.credentials.webIdentity'] as const;
 
 /** The restart fields of the pool, serialized for an annotation. They include all of `pod`, `io` and `network` that are not live. */
-export function describeFields(spec: ClusterSpec, from: { readonly pool: PoolSpec; readonly devices: readonly string[] }): string {
+export function describeFields(spec: ClusterSpec, from: FieldSources): string {
   const { pod, io, transport } = spec;
   const { storageNetworks: _live, ...network } = spec.network;
   const audiences = tokenAudiences(spec);
@@ -40,6 +49,7 @@ export function describeFields(spec: ClusterSpec, from: { readonly pool: PoolSpe
   };
   const values = [
     ...Object.entries(combined),
+    [RESTARTED_AT, from.restartedAt] as const,
     ...Object.entries({ pod, io, network }).flatMap(([name, table]) =>
       Object.entries(table).map(([key, value]) => [`${name}.${key}`, value] as const),
     ),
@@ -49,6 +59,19 @@ export function describeFields(spec: ClusterSpec, from: { readonly pool: PoolSpe
     .map(([name, value]) => `${name}=${hashOf(value).slice(0, HASH_LENGTH)}`)
     .toSorted()
     .join(' ');
+}
+
+/**
+ * The time of a `kubectl rollout restart` that restarts the pods, and the time that does not. Earlier operators ignored the command, and an
+ * upgrade must not make up for that. A time in `pod.annotations` counts as that field.
+ */
+export function restartRequest(
+  { pod }: ClusterSpec,
+  { restartedAt, ignoredRestart }: Partial<LastTemplate> = {},
+): { readonly restartedAt: string | undefined; readonly ignored: string } {
+  const ofSpec = pod.annotations?.[RESTARTED_AT];
+  const ignored = ofSpec ?? ignoredRestart ?? restartedAt ?? '';
+  return { restartedAt: ofSpec === undefined && restartedAt !== ignored ? restartedAt : undefined, ignored };
 }
 
 /**

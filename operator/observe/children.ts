@@ -1,6 +1,6 @@
 /** Extracts what planning needs from a child of the resource. */
 import type { KubernetesObject, V1DaemonSet, V1Deployment } from '@kubernetes/client-node';
-import { RESTART_FIELDS, REVISION } from '../api/annotations.ts';
+import { IGNORED_RESTART, RESTART_FIELDS, RESTARTED_AT, REVISION } from '../api/annotations.ts';
 import { isControlledBy } from '../desired/ownership.ts';
 import type { ObservedChild, ObservedCluster } from '../plan/snapshot.ts';
 import { devicesOf } from './pods.ts';
@@ -20,8 +20,15 @@ export function observeChild(child: KubernetesObject, cluster: ObservedCluster):
 function templateOf({ spec }: V1DaemonSet): Partial<ObservedChild> {
   if (spec === undefined) return {};
   const { template } = spec;
-  const { [REVISION]: revision, [RESTART_FIELDS]: restartFields } = template.metadata?.annotations ?? {};
-  return { revision, restartFields, image: template.spec?.containers[0]?.image, devices: devicesOf(template.spec) };
+  const annotations = template.metadata?.annotations ?? {};
+  return {
+    revision: annotations[REVISION],
+    restartFields: annotations[RESTART_FIELDS],
+    restartedAt: annotations[RESTARTED_AT],
+    ignoredRestart: annotations[IGNORED_RESTART],
+    image: template.spec?.containers[0]?.image,
+    devices: devicesOf(template.spec),
+  };
 }
 
 function failureOf({ metadata, status }: V1Deployment): string | undefined {

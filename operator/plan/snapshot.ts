@@ -108,6 +108,9 @@ export type ObservedChild = {
   readonly revision?: string | undefined;
   readonly restartFields?: string | undefined;
   readonly image?: string | undefined;
+  /** Its annotations about `kubectl rollout restart` (desired/revision.ts). */
+  readonly restartedAt?: string | undefined;
+  readonly ignoredRestart?: string | undefined;
   /** The device plugin resources that this template requests. */
   readonly devices?: readonly string[] | undefined;
   /** Why a Deployment cannot create pods. */

@@ -15,8 +15,9 @@ export function lastTemplates(resource: OpenLakeCluster, { cluster, children }: 
     resource.spec.pools.flatMap(({ name }): [string, LastTemplate][] => {
       const child = children.find((candidate) => candidate.kind === 'DaemonSet' && candidate.name === daemonSetName(resource, name));
       if (child?.revision === undefined) return [];
-      const { revision, restartFields: fields, image } = child;
-      return fields !== undefined || (isUntouched && image === imageOf(resource.spec)) ? [[name, { revision, fields }]] : [];
+      const { revision, restartFields: fields, image, restartedAt, ignoredRestart } = child;
+      const last = { revision, fields, restartedAt, ignoredRestart };
+      return fields !== undefined || (isUntouched && image === imageOf(resource.spec)) ? [[name, last]] : [];
     }),
   );
 }

@@ -63,4 +63,17 @@ describe('a rolling restart that goes wrong', () => {
     );
     assert.equal(status.rollout?.first, 3);
   });
+
+  test('kubectl rollout restart replaces every pod', async () => {
+    const earlier = new Set(uids().values());
+    await cluster.plane.kubectlMust('-n', cluster.namespace, 'rollout', 'restart', 'daemonset/minimal-p0');
+    await cluster.waitFor(
+      'the restart to complete',
+      (seen) => isWhole(seen) && seen.rollout?.cause === 'kubectl.kubernetes.io/restartedAt' && seen.rollout.done === 4,
+    );
+    assert.deepEqual(
+      [...uids().values()].map((uid) => earlier.has(uid)),
+      [false, false, false, false],
+    );
+  });
 });

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import type { V1DaemonSet, V1Pod } from '@kubernetes/client-node';
 import type { RdmaView } from '../../../../node/admin/schemas.ts';
+import { RESTARTED_AT } from '../../../../operator/api/annotations.ts';
 import type { ClusterStatus } from '../../../../operator/api/status.ts';
 import { observeChild } from '../../../../operator/observe/children.ts';
 import { devicesOf, observePod } from '../../../../operator/observe/pods.ts';
@@ -40,6 +41,8 @@ export class PodFleet {
   #snapshot: Snapshot;
   #hashes = new Map<string, string>();
   #created = 0;
+  /** What other field managers have added to the template. */
+  #foreign: Record<string, string> = {};
 
   constructor(change: Parameters<typeof runningSnapshot>[0], advertised: readonly string[] = []) {
     this.#snapshot = runningSnapshot(change);
@@ -72,12 +75,24 @@ export class PodFleet {
     this.#snapshot = { ...this.#snapshot, cluster: { ...this.#snapshot.cluster, annotations } };
   }
 
+  /** As `kubectl rollout restart` does. */
+  restartAt(time: string): void {
+    this.#foreign = { [RESTARTED_AT]: time };
+    Object.assign(this.daemonSet.spec?.template.metadata?.annotations ?? {}, this.#foreign);
+  }
+
   run(seconds: number): void {
     for (let elapsedMs = 0; elapsedMs < seconds * 1000; elapsedMs += STEP_MS) {
       this.#snapshot = { ...this.#snapshot, nowMs: this.#snapshot.nowMs + STEP_MS };
       for (const machine of this.machines) this.#runPod(machine);
       this.#pass(this.#observe());
     }
+  }
+
+  #apply(daemonSet: V1DaemonSet): void {
+    this.daemonSet = structuredClone(daemonSet);
+    const metadata = this.daemonSet.spec?.template.metadata ?? {};
+    metadata.annotations = { ...this.#foreign, ...metadata.annotations };
   }
 
   #runPod(machine: Machine): void {
@@ -135,7 +150,7 @@ export class PodFleet {
     const { actions, status } = planPass(snapshot);
     this.#hashes = configHashes(actions);
     for (const action of actions) {
-      if (action.kind === 'apply' && action.object.kind === 'DaemonSet') this.daemonSet = action.object as V1DaemonSet;
+      if (action.kind === 'apply' && action.object.kind === 'DaemonSet') this.#apply(action.object as V1DaemonSet);
       const machine = this.machines.find(({ pod }) => action.kind === 'delete-pod' && pod?.metadata?.uid === action.uid);
       if (machine?.pod?.metadata === undefined) continue;
       machine.pod.metadata.deletionTimestamp = new Date(snapshot.nowMs + GRACE_MS);
