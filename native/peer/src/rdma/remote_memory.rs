@@ -130,7 +130,7 @@ impl CircuitBreaker {
         (self.bytes.get(), self.all_failures.get())
     }
 
-    /// The backoff starts anew at another endpoint, so that trying all NICs of a core takes seconds for each.
+    /// The backoff is reset at another endpoint, so that trying all NICs of a core takes seconds for each.
     pub fn note_region(&self, region: &RemoteRegion) {
         let mut endpoint = self.endpoint.borrow_mut();
         if *endpoint != region.endpoint {
