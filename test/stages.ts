@@ -169,7 +169,7 @@ const withAllClients = (path: string, ...options: readonly string[]): readonly s
 /** One job would run for 20 minutes on one core, so the runs with CRC64 ETags are a job of their own. */
 function allClients(): readonly Defined[] {
   const [clients, folder, crc64] = ['test/clients/clients.test.ts', 'test/clients/served-folder.test.ts', 'with CRC64 ETags:'];
-  return commands(withNodes('all clients', 'root', 's3 clients', 'large s3 clients'), {
+  return commands(withNodes('all clients', 'root', 's3 clients', 'large s3 clients', 'command-line tools'), {
     [`${clients} with all clients`]: withAllClients(clients, `--test-skip-pattern=${crc64}`),
     [`${clients} with all clients and CRC64 ETags`]: withAllClients(clients, `--test-name-pattern=${crc64}`),
     [`${folder} with all clients`]: withAllClients(folder),
@@ -236,7 +236,7 @@ function systemTests(): readonly Defined[] {
     ...files(withNodes('drive', 'root', 'drive tests', 'block devices'), /^test\/drive\/(?!(debian-11|numa-machine|power-cut)\.)/),
     ...files(withReleaseBuild('drive', 'root', 'rust tests', 'drive tests', 'block devices', 'virtual machine'), virtualMachines),
     ...files(withNodes('conformance', 'conformance suite'), /^test\/conformance\//),
-    ...files(withNodes('clients', 's3 clients'), /^test\/clients\/(?!mount\.)/),
+    ...files(withNodes('clients', 's3 clients', 'command-line tools'), /^test\/clients\/(?!mount\.)/),
     ...files(withNodes('clients', 'root', 'mounts'), /^test\/clients\/mount\./),
     ...files(withNodes('rdma', 'libfabric', 's3 clients'), /^test\/rdma\/[^/]+$/),
     ...files(withReleaseBuild('package', 'npm cache'), /^test\/package\//),

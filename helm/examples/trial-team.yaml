@@ -39,13 +39,31 @@ spec:
       containers:
         - name: hello
           image: amazon/aws-cli
-          command: [sh, -ec, "echo hello | aws s3 cp - s3://checkpoints/hello; aws s3 cp s3://checkpoints/hello -"]
+          args: [sh, -ec, "echo hello | aws s3 cp - s3://checkpoints/hello; aws s3 cp s3://checkpoints/hello -"]
+          command:    # joins a private CA and the image's roots, then runs args
+            - sh
+            - -ec
+            - |
+              if [ -s /etc/openlake-secret/ca.crt ]; then
+                { cat /etc/openlake-secret/ca.crt; echo; } > /etc/openlake/ca.crt
+                for roots in /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt \
+                    /etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem /etc/ssl/ca-bundle.pem /etc/ssl/cert.pem; do
+                  if [ -s "$roots" ]; then cat "$roots" >> /etc/openlake/ca.crt; break; fi
+                done
+              fi
+              exec "$@"
+            - sh
           envFrom:
             - secretRef: { name: trainer }
-          env:
-            - name: AWS_CA_BUNDLE    # set only if the cluster has a private CA
-              valueFrom: { secretKeyRef: { name: trainer, key: ca.path, optional: true } }
+          env:    # set only if the cluster has a private CA
+            - { name: AWS_CA_BUNDLE, valueFrom: { secretKeyRef: { name: trainer, key: ca.path, optional: true } } }
+            - { name: SSL_CERT_FILE, valueFrom: { secretKeyRef: { name: trainer, key: ca.path, optional: true } } }
+            - { name: REQUESTS_CA_BUNDLE, valueFrom: { secretKeyRef: { name: trainer, key: ca.path, optional: true } } }
+            - { name: CURL_CA_BUNDLE, valueFrom: { secretKeyRef: { name: trainer, key: ca.path, optional: true } } }
+            - { name: NODE_EXTRA_CA_CERTS, valueFrom: { secretKeyRef: { name: trainer, key: ca.path, optional: true } } }
           volumeMounts:
-            - { name: openlake, mountPath: /etc/openlake }
+            - { name: openlake-secret, mountPath: /etc/openlake-secret }
+            - { name: openlake-ca, mountPath: /etc/openlake }
       volumes:
-        - { name: openlake, secret: { secretName: trainer } }
+        - { name: openlake-secret, secret: { secretName: trainer } }
+        - { name: openlake-ca, emptyDir: {} }

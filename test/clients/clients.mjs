@@ -14,7 +14,8 @@ import { AWS_CLI, BOTO3 } from '../provision/python-clients.mjs';
  * @property {string} [version] where the package has another number than the client in it
  * @property {string} program in `jobs/`
  * @property {string} job what it does there
- * @property {string} [settings] what it needs beside the AWS_* variables that name endpoint, region and keys
+ * @property {string} [settings] what it needs beside the variables of the manual's pod
+ * @property {true} [needsTrustStore] so the commands of the page's section on Java run before it
  * @property {string} [limits]
  * @property {true} [comparesEtags] with the MD5 of the data, so `npm test` also runs it on a bucket with CRC64 ETags
  * @property {true} [isCache] so it also runs on a cache bucket
@@ -46,7 +47,8 @@ function sharing(client, packages) {
   return [client, ...packages.filter((other) => other !== client)];
 }
 
-const PLAIN_HTTP = '`AWS_ALLOW_HTTP=true` for plain HTTP';
+export const PLAIN_HTTP = '`AWS_ALLOW_HTTP=true` for plain HTTP';
+const TRUST_STORE = 'a [trust store](#java) for a private CA';
 
 /** @type {readonly Client[]} */
 export const clients = [
@@ -79,6 +81,8 @@ export const clients = [
     },
     program: 'JavaSdk.java',
     job: 'put, multipart transfers, copy, presigned URL, list, batch delete',
+    settings: TRUST_STORE,
+    needsTrustStore: true,
   },
   {
     name: 'AWS SDK for Go',
@@ -191,7 +195,7 @@ export const clients = [
     from: { python: [PYARROW] },
     program: 'pyarrow_dataset.py',
     job: 'partitioned Parquet dataset written and read, file moved',
-    settings: '`endpoint_override`; `scheme=http` for plain HTTP',
+    settings: '`endpoint_override`',
   },
   {
     name: 'Parquet reader of pyarrow',
@@ -199,7 +203,7 @@ export const clients = [
     from: { python: [PYARROW] },
     program: 'parquet_column.py',
     job: 'one narrow column of a wide file, compared byte by byte',
-    settings: '`endpoint_override`; `tls_ca_file_path` for a private CA',
+    settings: '`endpoint_override`',
   },
   {
     name: 'Lance (pylance)',
@@ -207,7 +211,7 @@ export const clients = [
     from: { python: withLance },
     program: 'lance_rows.py',
     job: 'table of vectors written; 1,000 random rows taken, compared byte by byte',
-    settings: `${PLAIN_HTTP}; \`SSL_CERT_FILE\` for a private CA`,
+    settings: PLAIN_HTTP,
   },
   {
     name: 'Polars',
@@ -223,7 +227,8 @@ export const clients = [
     from: { python: ['duckdb==1.5.5', 'duckdb-extensions==1.5.5', 'duckdb-extension-httpfs==1.5.5'] },
     program: 'duckdb_tables.py',
     job: 'partitioned Parquet written, queried with a glob pattern',
-    settings: 'a secret with `ENDPOINT` and `URL_STYLE path`; `USE_SSL false` for plain HTTP',
+    settings:
+      'a secret with `ENDPOINT` and `URL_STYLE path`; `USE_SSL false` for plain HTTP; `ca_cert_file` for a [private CA](#private-ca)',
   },
   {
     name: 'Delta Lake (delta-rs)',
@@ -269,7 +274,8 @@ export const clients = [
     from: { maven: sharing(HADOOP, withHadoop) },
     program: 'HadoopJobs.java',
     job: 'directory renamed; a MapReduce job with the default committer, and one with S3A’s magic committer',
-    settings: '`fs.s3a.endpoint`, `fs.s3a.endpoint.region`, `fs.s3a.path.style.access`',
+    settings: `\`fs.s3a.endpoint\`, \`fs.s3a.endpoint.region\`, \`fs.s3a.path.style.access\`; ${TRUST_STORE}`,
+    needsTrustStore: true,
   },
   {
     name: 'Spark',
@@ -277,7 +283,8 @@ export const clients = [
     from: { maven: sharing(SPARK, withHadoop) },
     program: 'spark.sh',
     job: 'partitioned table written and overwritten with the default committer',
-    settings: 'as Hadoop S3A, prefixed with `spark.hadoop.`',
+    settings: `as Hadoop S3A, prefixed with \`spark.hadoop.\`; ${TRUST_STORE}`,
+    needsTrustStore: true,
   },
   {
     name: 'Terraform and OpenTofu, with the aws provider',

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { hash, randomBytes } from 'node:crypto';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
@@ -19,9 +19,10 @@ import {
 } from '@aws-sdk/client-s3';
 import type { V1Pod } from '@kubernetes/client-node';
 import { parse } from 'yaml';
-import { root } from '../architecture/sources.ts';
-import { CertificateAuthority, P256, placeCertificate } from '../certificates.ts';
-import { openlake, runProgram, startClusterIn } from '../cluster/cluster.ts';
+import { CA_VARIABLES } from '../../node/text/ca-bundle.ts';
+import { CertificateAuthority } from '../certificates.ts';
+import { openlake, runProgram } from '../cluster/cluster.ts';
+import { startTlsCluster } from '../cluster/tls-cluster.ts';
 import { temporaryFolder } from '../node/engine/node-process.ts';
 import { commandsOf } from '../nodes/page.ts';
 import { eventually } from '../support/wait.ts';
@@ -34,17 +35,10 @@ const READ = `python3 ${join(import.meta.dirname, 'jobs/mount_reads.py')}`;
 const NO_FUSE = { skip: !existsSync('/dev/fuse') && 'this machine has no /dev/fuse' };
 
 const folder = temporaryFolder();
-const [home, data, resource] = [folder.path, join(folder.path, 'data'), join(folder.path, 'cluster.yaml')];
+const home = folder.path;
 const ca = new CertificateAuthority(home, 'own');
 setDefaultCACertificates([ca.pem]);
-// Local clusters have addresses in 127.0.0.0/24.
-const names = Array.from({ length: 254 }, (_, index) => `IP:127.0.0.${index + 1}`).join();
-placeCertificate(join(data, 'secrets/lake-s3'), { ...ca.issue({ names, key: P256 }), ca: ca.pem });
-writeFileSync(
-  resource,
-  `${readFileSync(join(root, 'crds/examples/minimal.yaml'), 'utf8')}  tls: {s3: {mode: Require, secretRef: {name: lake-s3}}}\n`,
-);
-const cluster = await startClusterIn(data, resource);
+const cluster = await startTlsCluster(home, { ca });
 after(async () => {
   await cluster[Symbol.asyncDispose]();
   folder[Symbol.dispose]();
@@ -198,7 +192,10 @@ for (const tool of ['rclone', 's3fs']) {
         JOB: spec?.containers[0]?.command?.join(' ') ?? '',
         RCLONE_CONFIG: '/dev/null',
       };
-      assert.match(await run(`unshare --mount sh ${join(import.meta.dirname, 'jobs/mount_sidecar.sh')}`, env), /train:\n000000\n/);
+      const trust = [...CA_VARIABLES, 'RCLONE_CA_CERT'].map((name) => `-u ${name}`);
+      for (const { name } of sidecar?.env ?? []) trust.push(`${name}=${ca.file}`);
+      const kubelet = `env ${trust.join(' ')} unshare --mount sh ${join(import.meta.dirname, 'jobs/mount_sidecar.sh')}`;
+      assert.match(await run(kubelet, env), /train:\n000000\n/);
     });
 
     test("another client's change is not seen at once", async () => {

@@ -54,7 +54,7 @@ function clientEnvironment({ listen, cluster, credentials }: NodeConfig, ca: Cer
     AWS_SECRET_ACCESS_KEY: credentials[0]?.secret_key ?? '',
     AWS_EC2_METADATA_DISABLED: 'true',
     AWS_CA_BUNDLE: ca.file,
-    // Lance reads only this one.
+    // Lance and pyarrow read only this one.
     SSL_CERT_FILE: ca.file,
     BUCKET,
   };

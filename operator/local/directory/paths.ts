@@ -2,6 +2,7 @@
  * The data directory of a local cluster.
  *
  *     DIR/env             credentials and endpoint for S3 clients, to be sourced (0600)
+ *     DIR/ca-bundle.crt   with a private CA: that CA and the machine's roots, which DIR/env names
  *     DIR/secrets.json    cluster id, peer secret, admin token, root keys; generated once (0600)
  *     DIR/secrets/NAME/   the Secret NAME that the resource references, with a file for each key; by the user, or from the resource's file
  *     DIR/state.json      what stays between starts: resource, members, layout; and the processes that run
@@ -19,6 +20,7 @@ export type NodePaths = { readonly root: string; readonly config: string; readon
 export type DataPaths = {
   readonly root: string;
   readonly env: string;
+  readonly caBundle: string;
   readonly secrets: string;
   readonly secret: (name: string) => string;
   readonly state: string;
@@ -28,7 +30,15 @@ export type DataPaths = {
 };
 
 /** Reserved names in the data directory, which nodes cannot use. */
-export const OWN_NAMES: readonly string[] = ['env', 'secrets', 'secrets.json', 'state.json', 'supervisor.pid', 'supervisor.log'];
+export const OWN_NAMES: readonly string[] = [
+  'env',
+  'ca-bundle.crt',
+  'secrets',
+  'secrets.json',
+  'state.json',
+  'supervisor.pid',
+  'supervisor.log',
+];
 
 /** All paths are absolute. */
 export function dataPaths(directory: string): DataPaths {
@@ -36,6 +46,7 @@ export function dataPaths(directory: string): DataPaths {
   return {
     root,
     env: path.join(root, 'env'),
+    caBundle: path.join(root, 'ca-bundle.crt'),
     secrets: path.join(root, 'secrets.json'),
     secret: (name) => path.join(root, 'secrets', name),
     state: path.join(root, 'state.json'),

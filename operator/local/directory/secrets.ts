@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { Type } from 'typebox';
 import { check } from '../../../node/config/check.ts';
 import { makeMasterKey } from '../../../node/config/master-keys.ts';
+import { CA_VARIABLES } from '../../../node/text/ca-bundle.ts';
 import type { ClusterSecrets } from '../../desired/config.ts';
 import { type GeneratedSecrets, generateMasterKey, generateSecrets } from '../../observe/generate-secrets.ts';
 import { shellWord } from '../terminal-text.ts';
@@ -74,8 +75,8 @@ export function writeEnv(
     readonly endpoint: string;
     readonly consoleUrl?: string | undefined;
     readonly region: string;
-    /** The CA bundle that clients must trust. */
-    readonly caFile?: string | undefined;
+    /** Whether clients must trust DIR/ca-bundle.crt. */
+    readonly hasPrivateCa: boolean;
   },
 ): void {
   const root = values.secrets.credentials[0];
@@ -85,7 +86,7 @@ export function writeEnv(
     `export AWS_SECRET_ACCESS_KEY=${root.secretKey}`,
     `export AWS_ENDPOINT_URL=${values.endpoint}`,
     `export AWS_REGION=${values.region}`,
-    ...(values.caFile === undefined ? [] : [`export AWS_CA_BUNDLE=${shellWord(values.caFile)}`]),
+    ...(values.hasPrivateCa ? CA_VARIABLES.map((name) => `export ${name}=${shellWord(paths.caBundle)}`) : []),
     // Older tools read this name.
     `export AWS_DEFAULT_REGION=${values.region}`,
     // Clients in Rust, as in Polars and delta-rs, refuse plain HTTP without it.

@@ -10,6 +10,7 @@ import type { OpenLakeCluster } from '../../api/cluster.ts';
 import { whyWriteOffIsIgnored } from '../../desired/write-off.ts';
 import { controlPort, type Reservation } from '../addresses.ts';
 import { consoleUrl } from '../console-url.ts';
+import { writeCaBundle } from '../directory/ca-bundle.ts';
 import type { LocalState } from '../directory/local-state.ts';
 import type { DataPaths } from '../directory/paths.ts';
 import { leftoverNodes } from '../directory/running-nodes.ts';
@@ -73,7 +74,9 @@ export async function prepareCluster(paths: DataPaths, supervisor: ProcessIdenti
 
   const scheme = checked.s3Tls?.mode === 'require' ? 'https' : 'http';
   const endpoint = `${scheme}://${firstNode(cluster.spec.network.s3Port)}`;
-  const env = { secrets, endpoint, region: cluster.spec.region, caFile: caFile(cluster, paths) };
+  const privateCa = caFile(cluster, paths);
+  if (privateCa !== undefined) writeCaBundle(paths, { caFile: privateCa, ownRoots: process.env['SSL_CERT_FILE'] });
+  const env = { secrets, endpoint, region: cluster.spec.region, hasPrivateCa: privateCa !== undefined };
   const firstConsole = consoleUrl({ cluster, portOffsets }, first.members[0], scheme);
   writeEnv(paths, { ...env, consoleUrl: firstConsole });
   const state: LocalState = {

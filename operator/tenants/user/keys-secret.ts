@@ -2,7 +2,8 @@
  * The Secret with a user's access key, for `envFrom`: it has the environment variables that the AWS CLI and SDKs read.
  *
  * They read a CA bundle only from a file, so it is stored under the conventional key `ca.crt`. Setting AWS_CA_BUNDLE would break pods that
- * mount nothing at its path. A pod that mounts the Secret sets it from the optional key `ca.path`, and so runs with and without a CA.
+ * have nothing at its path. A pod that has the file sets it from the optional key `ca.path`, and so runs with and without a CA.
+ * The pod adds the public roots itself: here they would exceed Linux's limit for one variable.
  * `envFrom` skips both keys or, from Kubernetes 1.30, creates unused variables of these names.
  *
  * The Secret is always read from the API server, not from a cache, because it determines which access keys are revoked.
@@ -58,7 +59,7 @@ export async function readKeysSecret(client: KubeClient, user: User, isForeign: 
 }
 
 /** By key. boto3 reads the region only from the second variable. */
-function dataOf({ accessKeyId, secretKey, endpoint, region, caBundle }: SecretContent): Readonly<Record<string, string>> {
+export function dataOf({ accessKeyId, secretKey, endpoint, region, caBundle }: SecretContent): Readonly<Record<string, string>> {
   return {
     AWS_ACCESS_KEY_ID: accessKeyId,
     AWS_SECRET_ACCESS_KEY: secretKey,

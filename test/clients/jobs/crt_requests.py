@@ -10,8 +10,9 @@ from awscrt.s3 import S3Client, S3RequestTlsMode, S3RequestType
 loops = EventLoopGroup()
 bootstrap = ClientBootstrap(loops, DefaultHostResolver(loops))
 credentials = AwsCredentialsProvider.new_default_chain(bootstrap)
-client = S3Client(bootstrap=bootstrap, region=os.environ["AWS_REGION"], credential_provider=credentials, tls_mode=S3RequestTlsMode.DISABLED)
-host = os.environ["AWS_ENDPOINT_URL"].removeprefix("http://")
+scheme, host = os.environ["AWS_ENDPOINT_URL"].split("://")
+tls_mode = S3RequestTlsMode.ENABLED if scheme == "https" else S3RequestTlsMode.DISABLED
+client = S3Client(bootstrap=bootstrap, region=os.environ["AWS_REGION"], credential_provider=credentials, tls_mode=tls_mode)
 
 for size in (0, 1, 30_000_000):
     path = f"/{os.environ['BUCKET']}/{size}%20bytes"

@@ -18,9 +18,10 @@ layouts = {0: MemoryLayoutDesc([shape], [torch.float16])}
 
 
 def adapter() -> S3L2Adapter:
-    port = urlsplit(os.environ["AWS_ENDPOINT_URL"]).port
-    endpoint = f"{os.environ['BUCKET']}.localhost:{port}"
-    return S3L2Adapter(S3L2AdapterConfig.from_dict({"s3_endpoint": endpoint, "s3_region": os.environ["AWS_REGION"], "disable_tls": True}))
+    url = urlsplit(os.environ["AWS_ENDPOINT_URL"])
+    endpoint = f"{os.environ['BUCKET']}.localhost:{url.port}"
+    settings = {"s3_endpoint": endpoint, "s3_region": os.environ["AWS_REGION"], "disable_tls": url.scheme == "http"}
+    return S3L2Adapter(S3L2AdapterConfig.from_dict(settings))
 
 
 def wait(event: int) -> None:

@@ -12,7 +12,7 @@ GROUP_ROWS = 2000
 SCHEMA = pa.schema({"image": pa.binary(768), "label": pa.int64(), "text": pa.binary(256)})
 PATH = f"{os.environ['BUCKET']}/wide.parquet"
 
-store = fs.S3FileSystem(endpoint_override=os.environ["AWS_ENDPOINT_URL"], tls_ca_file_path=os.environ.get("AWS_CA_BUNDLE"))
+store = fs.S3FileSystem(endpoint_override=os.environ["AWS_ENDPOINT_URL"])
 
 
 def chunk_of(field: pa.Field, group: int) -> pa.Array:

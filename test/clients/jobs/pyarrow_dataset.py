@@ -6,7 +6,7 @@ import pyarrow as pa
 import pyarrow.dataset as ds
 from pyarrow import fs
 
-store = fs.S3FileSystem(endpoint_override=os.environ["AWS_ENDPOINT_URL"].removeprefix("http://"), scheme="http")
+store = fs.S3FileSystem(endpoint_override=os.environ["AWS_ENDPOINT_URL"])
 root = os.environ["BUCKET"] + "/table"
 table = pa.table({"city": ["New York", "Zürich", "a+b"] * 1000, "value": list(range(3000))})
 

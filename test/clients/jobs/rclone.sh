@@ -1,7 +1,5 @@
 # A synchronised folder whose files change in time only, are renamed, and come back.
 set -eu
-# rclone refuses to start if AWS_CA_BUNDLE is set; the cluster speaks plain HTTP.
-unset AWS_CA_BUNDLE
 export RCLONE_CONFIG_STORE_TYPE=s3 RCLONE_CONFIG_STORE_PROVIDER=Other RCLONE_CONFIG_STORE_ENV_AUTH=true
 export RCLONE_CONFIG_STORE_ENDPOINT="$AWS_ENDPOINT_URL" RCLONE_CONFIG_STORE_REGION="$AWS_REGION" RCLONE_CONFIG=/dev/null
 mkdir -p in/sub

@@ -13,7 +13,7 @@ ROW_BYTES = 4096
 NAMES = ["embedding", "projection"]
 PATH = f"{os.environ['BUCKET']}/model.safetensors"
 
-store = fs.S3FileSystem(endpoint_override=os.environ["AWS_ENDPOINT_URL"], tls_ca_file_path=os.environ.get("AWS_CA_BUNDLE"))
+store = fs.S3FileSystem(endpoint_override=os.environ["AWS_ENDPOINT_URL"])
 
 
 def tensor_of(name: str, rows: int) -> np.ndarray:

@@ -9,6 +9,7 @@ import { after, before, test } from 'node:test';
 import tls, { type SecureVersion } from 'node:tls';
 import { CreateBucketCommand, GetObjectCommand, PutBucketPolicyCommand, PutObjectCommand, type S3Client } from '@aws-sdk/client-s3';
 import type { NodeConfig } from '../../../node/config/schema.ts';
+import { CA_VARIABLES } from '../../../node/text/ca-bundle.ts';
 import { CertificateAuthority, type CertificateWish, P256, placeCertificate } from '../../certificates.ts';
 import { clientOf, clusterConfigs, NodeProcess, temporaryFolder, until } from '../../node/engine/node-process.ts';
 import { pythonFolder } from '../../provision/python-clients.mjs';
@@ -193,13 +194,13 @@ test('`openlake up` loads the certificate from a folder, and its own tools keep 
   const { endpoint, nodes } = await cluster.waitHealthy();
   assert.match(endpoint, /^https:/);
   assert.match(nodes[0]?.endpoints.admin ?? '', /^https:/);
-  assert.equal(cluster.env['AWS_CA_BUNDLE'], path.join(secret, 'ca.crt'));
+  for (const name of CA_VARIABLES) assert.equal(cluster.env[name], path.join(data, 'ca-bundle.crt'), name);
   await cluster.awsMust('s3', 'mb', 's3://local');
   await cluster.awsMust('s3', 'cp', file, 's3://local/');
   assert.match(await cluster.awsMust('s3', 'ls', 's3://local/'), /resource\.yaml/);
   const buckets = await openlake(['bucket'], cluster.env);
   assert.match(buckets.stdout, /\nlocal /, buckets.stderr);
-  const distrustful = await openlake(['user'], { ...cluster.env, AWS_CA_BUNDLE: '' });
+  const distrustful = await openlake(['user'], { ...cluster.env, AWS_CA_BUNDLE: '', NODE_EXTRA_CA_CERTS: '', SSL_CERT_FILE: '' });
   assert.match(distrustful.stderr, /a certificate from an unknown CA: set AWS_CA_BUNDLE/);
 });
 

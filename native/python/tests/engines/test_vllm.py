@@ -126,7 +126,7 @@ def test_the_command_and_the_manifest_of_the_guide_configure_the_connector(cache
     [words] = commands("cache-vllm.md", "vllm serve", cache_url)
     resources = {each["kind"]: each for each in yaml.safe_load_all(*examples("cache-vllm.md", "yaml", cache_url))}
     [container] = resources["Deployment"]["spec"]["template"]["spec"]["containers"]
-    assert container["args"][0] == words[-2] and json.loads(container["args"][1]) == json.loads(words[-1])
+    assert container["args"][-2] == words[-2] and json.loads(container["args"][-1]) == json.loads(words[-1])
     transfer = vllm.config.KVTransferConfig(**json.loads(words[-1]))
     assert KVConnectorFactory.get_connector_class(transfer).__module__ == "openlake.vllm_connector"
     BlockStore(**parse_options(transfer.kv_connector_extra_config).store).close()

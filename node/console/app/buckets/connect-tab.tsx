@@ -11,6 +11,7 @@ import { CodeBlock } from '../ui/copy.tsx';
 import { Section } from '../ui/page.tsx';
 import { Loading } from '../ui/states.tsx';
 import { hasInvisible } from '../ui/typed-paths.ts';
+import { clientPod, quoted } from './client-pod.ts';
 
 type Target = {
   readonly bucket: string;
@@ -22,10 +23,8 @@ type Target = {
 };
 
 const SECRET = 'openlake-client';
+const PRIVATE_CA = '\n# With a private CA, add: --from-file=ca.crt --from-literal=ca.path=/etc/openlake/ca.crt';
 const LOOPBACK = /^https?:\/\/(localhost|127\.[\d.]+|\[::1\])(:|$)/;
-
-/** A JSON string is also valid in Python and YAML. */
-const quoted = (text: string): string => JSON.stringify(text);
 
 function awsCli({ bucket, prefix, key, mayWrite, endpoint, region }: Target): string {
   const object = shellQuote(`s3://${bucket}/${key}`);
@@ -54,22 +53,10 @@ const secretCommand = ({ endpoint, region }: Target): string => `kubectl create 
   --from-literal=AWS_ACCESS_KEY_ID="$AWS_ACCESS_KEY_ID" \\
   --from-literal=AWS_SECRET_ACCESS_KEY="$AWS_SECRET_ACCESS_KEY" \\
   --from-literal=${shellQuote(`AWS_ENDPOINT_URL=${endpoint}`)} \\
-  --from-literal=${shellQuote(`AWS_REGION=${region}`)}`;
+  --from-literal=${shellQuote(`AWS_REGION=${region}`)}${endpoint.startsWith('https:') ? PRIVATE_CA : ''}`;
 
-/** Kubernetes expands `$(NAME)` in a container's arguments, and reduces `$$` to `$`. */
-const argument = (text: string): string => quoted(text.replaceAll('$', () => '$$'));
-
-const pod = ({ bucket, prefix }: Target, secret: string, metadata: string): string => `apiVersion: v1
-kind: Pod
-metadata: ${metadata}
-spec:
-  restartPolicy: Never
-  containers:
-    - name: aws
-      image: amazon/aws-cli
-      args: [s3, ls, ${argument(`s3://${bucket}/${prefix}`)}]
-      envFrom:
-        - secretRef: { name: ${quoted(secret)} }`;
+const pod = ({ bucket, prefix }: Target, secret: string, metadata: string): string =>
+  clientPod({ metadata, secret, url: `s3://${bucket}/${prefix}` });
 
 function userAndPod(target: Target, namespace: string, cluster: { readonly name: string; readonly namespace: string }): string {
   const { bucket, mayWrite } = target;
@@ -83,11 +70,7 @@ spec:
   buckets:
     - { name: ${quoted(bucket)}, access: ${mayWrite ? 'ReadWrite' : 'ReadOnly'} }
 ---
-${pod(target, user, metadata)}
-      # If the cluster requires TLS and the Secret has ca.crt, add:
-      # env: [{ name: AWS_CA_BUNDLE, value: /etc/openlake/ca.crt }]
-      # volumeMounts: [{ name: ca, mountPath: /etc/openlake }]
-  # volumes: [{ name: ca, secret: { secretName: ${quoted(user)}, items: [{ key: ca.crt, path: ca.crt }] } }]`;
+${pod(target, user, metadata)}`;
 }
 
 /** `folder`: the one that is open in the object browser. */
@@ -124,7 +107,8 @@ export function ConnectTab({ bucket: { name, namespace }, folder }: Props): JSX.
         {prefix !== folder && ' They do not use the open folder, because its name has characters that are unsafe to paste.'}
         {denied.length > 0 && ` Your own policies do not allow you to ${denied.join(' or ')} here, so those lines fail with your key.`}
         {!may.put && ' Replace KEY with the name of an object.'}
-        {s3Url.startsWith('https:') && ' If the certificate is from a private CA, set AWS_CA_BUNDLE to the file of that CA.'}
+        {s3Url.startsWith('https:') &&
+          ' If the certificate is from a private CA, set AWS_CA_BUNDLE and SSL_CERT_FILE to a file with that CA and the public roots. The pod does that itself.'}
       </Alert>
       <Section title="AWS CLI">
         <CodeBlock label="AWS CLI commands" code={awsCli(target)} />
