@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { closeSync, openSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { listNics } from './nics.ts';
-import { type AddressesOf, DEVICES, interfacesOf, openDevices, readDevice } from './ports.ts';
+import { type AddressesOf, addressMarkOf, DEVICES, interfacesOf, openDevices, readDevice } from './ports.ts';
 import { readOr, type Sysfs, sysfsAt } from './sysfs.ts';
 
 export type DeviceSource = {
@@ -28,8 +28,8 @@ export class NewDevices implements Disposable {
   readonly #source: DeviceSource;
   readonly #root: string;
   readonly #sysfs: Sysfs;
-  /** The devices whose active ports all had every use, by name. */
-  readonly #complete = new Map<string, { readonly state: string; readonly uses: readonly Use[] }>();
+  /** The uses of each device, and the state in which they were read. */
+  readonly #known = new Map<string, { readonly state: string; readonly uses: readonly Use[] }>();
   /** While a directory is open, its inode number cannot pass to its replacement. It does not keep a driver from being unloaded. */
   readonly #descriptors: number[];
   readonly #openAtStart: readonly string[];
@@ -81,14 +81,15 @@ export class NewDevices implements Disposable {
     const ports = this.#sysfs.list(DEVICES, name, 'ports');
     const active = ports.filter((port) => this.#sysfs.read(DEVICES, name, 'ports', port, 'state').endsWith(' ACTIVE'));
     if (active.length === 0) return [];
-    const state = JSON.stringify({ inodes: inodes.map(String), active });
-    const known = this.#complete.get(name);
+    const addresses = active.map((port) => addressMarkOf(this.#sysfs, `${DEVICES}/${name}/ports/${port}`, this.#source.addressesOf));
+    const state = JSON.stringify({ inodes: inodes.map(String), active, addresses });
+    const known = this.#known.get(name);
     if (known?.state === state) return known.uses;
 
     const nics = listNics([{ ...readDevice(this.#sysfs, name, this.#source.addressesOf), isOpen: true }], this.#source.names);
     const roles = nics.flatMap(({ port, link }) => [`${port.number}/clients`, ...(link === undefined ? [] : [`${port.number}/nodes`])]);
     const uses = roles.map((role) => ({ device: name, key: [name, ...inodes, role].join(' ') }));
-    if (nics.filter(({ link }) => link !== undefined).length === active.length) this.#complete.set(name, { state, uses });
+    this.#known.set(name, { state, uses });
     return uses;
   }
 

@@ -37,6 +37,9 @@ export const DEVICES = 'sys/class/infiniband';
 /** ARPHRD_INFINIBAND, the hardware type of IPoIB interfaces. */
 const IPOIB_TYPE = '32';
 
+/** More than the entries that the kernel reserves for default GIDs. */
+const UNUSED_GIDS = 4;
+
 export function readDevices(root = '/', addressesOf: AddressesOf = hostAddresses): readonly Device[] {
   const sysfs = sysfsAt(root);
   const open = openDevices(sysfs);
@@ -50,6 +53,21 @@ export function readDevice(sysfs: Sysfs, name: string, addressesOf: AddressesOf 
     interfaces: [...new Set([...interfacesOf(sysfs, name), ...folders.flatMap((folder) => interfacesOfPort(sysfs, folder))])],
     ports: folders.map((folder) => readPort(sysfs, folder, addressesOf)),
   };
+}
+
+/**
+ * Changes when a port gains an address, and takes only a few reads. The kernel puts a new GID into the first unused entry of the table,
+ * apart from those that it reserves, so the mark ends after a few unused ones.
+ */
+export function addressMarkOf(sysfs: Sysfs, folder: string, addressesOf: AddressesOf = hostAddresses): readonly string[] {
+  const gids: string[] = [];
+  let unused = 0;
+  while (unused < UNUSED_GIDS) {
+    const gid = sysfs.read(folder, 'gids', String(gids.length));
+    gids.push(gid);
+    unused = /^[0:]*$/.test(gid) ? unused + 1 : 0;
+  }
+  return [...gids, ...ipoibInterfaces(sysfs, folder).flatMap((name) => addressesOf(name))];
 }
 
 function readPort(sysfs: Sysfs, folder: string, addressesOf: AddressesOf): Port {

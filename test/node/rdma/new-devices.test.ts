@@ -25,11 +25,7 @@ function roce(index: number, { state = '4: ACTIVE', gid = `0000:0000:0000:0000:0
 function startHost(t: TestContext, files: Files, names?: readonly string[]) {
   const root = writeTree(t, { [BOOT_ID]: 'first', ...files });
   const ipoibAddresses: string[] = [];
-  const asked: string[] = [];
-  const addressesOf = (name: string): readonly string[] => {
-    asked.push(name);
-    return ipoibAddresses;
-  };
+  const addressesOf = (): readonly string[] => ipoibAddresses;
   const startNode = (): NewDevices => {
     const devices = new NewDevices({ root, names, addressesOf });
     t.after(() => devices[Symbol.dispose]());
@@ -38,7 +34,6 @@ function startHost(t: TestContext, files: Files, names?: readonly string[]) {
   return {
     root,
     ipoibAddresses,
-    asked,
     startNode,
     node: startNode(),
     write: (more: Files) => cpSync(writeTree(t, more), root, { recursive: true }),
@@ -126,10 +121,11 @@ test('InfiniBand counts without an address, and again when IPoIB gets one', (t) 
   assert.deepEqual(settled(next)?.names, ['mlx5_0']);
 });
 
-test('the addresses of a device are not read again once it has every use', (t) => {
-  const { node, ipoibAddresses, asked } = startHost(t, { ...infiniBandPort(1), ...ipoibInterface('ib0', 1) });
-  ipoibAddresses.push('10.0.0.1');
-  node.look();
-  asked.length = 0;
-  assert.deepEqual([node.look()?.names, asked], [['mlx5_0'], []]);
+test('the GID table of a device without a use is read whole only when its first entries change', (t) => {
+  const { node, write } = startHost(t, roce(0, { gid: NO_ADDRESS }));
+  const port = 'sys/class/infiniband/mlx5_0/ports/1';
+  write({ [`${port}/gids/200`]: '0000:0000:0000:0000:0000:ffff:0a00:0001', [`${port}/gid_attrs/types/200`]: 'RoCE v2' });
+  assert.equal(settled(node), undefined);
+  write({ [`${port}/gids/0`]: 'fe80:0000:0000:0000:0000:0000:0000:0001' });
+  assert.deepEqual(settled(node)?.names, ['mlx5_0']);
 });
