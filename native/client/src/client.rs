@@ -245,7 +245,8 @@ impl Client {
         many::get_many(&self.session, call, features, &locations, allocator, keep_errors)
     }
 
-    pub fn exists(&self, call: &Call<'_>, urls: &[String]) -> Result<Vec<bool>> {
+    /// `None`: the key is missing from a cache bucket, whose drive for it is unreachable.
+    pub fn exists(&self, call: &Call<'_>, urls: &[String]) -> Result<Vec<Option<bool>>> {
         let locations = locations(urls)?;
         let features = discovery::features(&self.session, call)?;
         many::exists(&self.session, call, features, &locations)

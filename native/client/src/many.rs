@@ -219,7 +219,7 @@ impl Staging {
     }
 }
 
-pub(crate) fn exists(session: &Session, call: &Call<'_>, features: Features, locations: &[Location<'_>]) -> Result<Vec<bool>> {
+pub(crate) fn exists(session: &Session, call: &Call<'_>, features: Features, locations: &[Location<'_>]) -> Result<Vec<Option<bool>>> {
     if features.exists {
         match in_groups(session, call, locations, MAX_EXISTS_KEYS, |call, group| {
             exists_as_batch(session, call, group)
@@ -243,20 +243,25 @@ pub(crate) fn exists(session: &Session, call: &Call<'_>, features: Features, loc
             return Err(cause.about(location.url));
         }
     }
-    Ok(found)
+    Ok(found.into_iter().map(Some).collect())
 }
 
-fn exists_as_batch(session: &Session, call: &Call<'_>, group: &[Location<'_>]) -> Result<Vec<bool>> {
+fn exists_as_batch(session: &Session, call: &Call<'_>, group: &[Location<'_>]) -> Result<Vec<Option<bool>>> {
     let lines = key_lines(group);
     let request = Request::for_bucket("POST", group[0].bucket).query("exists", "").document(&lines);
-    let bitmap = session.send(call, &request, &mut |response| response.document());
-    let bitmap = bitmap.map_err(|error| error.about(group[0].url))?;
-    if bitmap.len() != group.len().div_ceil(8) {
+    let request = request.header("x-openlake-report-unreachable", "1");
+    let bitmaps = session.send(call, &request, &mut |response| response.document());
+    let bitmaps = bitmaps.map_err(|error| error.about(group[0].url))?;
+    let bitmap_bytes = group.len().div_ceil(8);
+    if ![bitmap_bytes, 2 * bitmap_bytes].contains(&bitmaps.len()) {
         return Err(Error::malformed(format!(
             "the bitmap has {} bytes, expected one bit for each of {} keys",
-            bitmap.len(),
+            bitmaps.len(),
             group.len()
         )));
     }
-    Ok((0..group.len()).map(|index| (bitmap[index / 8] >> (index % 8)) & 1 == 1).collect())
+    let (found, unreachable) = bitmaps.split_at(bitmap_bytes);
+    let has = |bitmap: &[u8], index: usize| bitmap.get(index / 8).is_some_and(|byte| (byte >> (index % 8)) & 1 == 1);
+    let presence = |index| (!has(unreachable, index)).then(|| has(found, index));
+    Ok((0..group.len()).map(presence).collect())
 }

@@ -4,8 +4,8 @@ use bytes::Bytes;
 use openlake_direct::ShardMap;
 use openlake_object::{
     AskedEncryption, AskedLock, Bearer, Body, BucketView, ByteSpan, CallMark, ClientRegion, CustomerKey, EtagAlgorithm, HeldMemory,
-    LinkedStore, MemoryLease, NewEncryption, ObjectBody, ObjectInfo, PartQuery, Piece, Purpose, PutTarget, Range, Removed, SmallObject,
-    Store, StoreError, StoredBytes, UploadInfo, VersionId,
+    LinkedStore, MemoryLease, NewEncryption, ObjectBody, ObjectInfo, PartQuery, Piece, Presence, Purpose, PutTarget, Range, Removed,
+    SmallObject, Store, StoreError, StoredBytes, UploadInfo, VersionId,
 };
 use std::future::Future;
 use std::rc::{Rc, Weak};
@@ -107,13 +107,13 @@ pub trait Objects: Clone + 'static {
         self.head(bucket, key, version)
     }
     /// For each key of a cache bucket, whether it has an object.
-    fn exists_cached(&self, bucket: BucketView, keys: &[Bytes]) -> impl Future<Output = Result<Vec<bool>, StoreError>> {
+    fn exists_cached(&self, bucket: BucketView, keys: &[Bytes]) -> impl Future<Output = Result<Vec<Presence>, StoreError>> {
         async move {
             let mut found = Vec::with_capacity(keys.len());
             for key in keys {
                 found.push(match self.head(bucket, key, None).await {
-                    Err(StoreError::NoSuchKey) => false,
-                    other => other.map(|_| true)?,
+                    Err(StoreError::NoSuchKey) => Presence::Missing,
+                    other => other.map(|_| Presence::Found)?,
                 });
             }
             Ok(found)
@@ -289,7 +289,7 @@ impl Objects for LinkedStore {
     async fn get_small(&self, bucket: BucketView, keys: &[Bytes]) -> Vec<Option<SmallObject>> {
         LinkedStore::get_small(self, bucket, keys).await
     }
-    async fn exists_cached(&self, bucket: BucketView, keys: &[Bytes]) -> Result<Vec<bool>, StoreError> {
+    async fn exists_cached(&self, bucket: BucketView, keys: &[Bytes]) -> Result<Vec<Presence>, StoreError> {
         Store::exists_cached(self, bucket, keys).await
     }
     async fn part_span(

@@ -5,6 +5,7 @@ pub(crate) use crate::cache::admit::Intent;
 use crate::cache::admit::{admit_all, admit_key};
 use crate::cache::lookup::look_up;
 use crate::error::StoreError;
+use crate::metadata::info::Presence;
 use crate::read::route::confirm_home;
 use crate::set::bucket_view::Terms;
 use crate::set::coordinator::Coordinator;
@@ -62,13 +63,13 @@ pub(crate) async fn look_up_at_once(
     terms: Terms,
     keys: &[Bytes],
     is_valid: fn(&Bytes) -> bool,
-) -> Result<Vec<Option<bool>>, StoreError> {
+) -> Result<Vec<Option<Presence>>, StoreError> {
     let Some(limits) = terms.cache else {
         return Ok(vec![None; keys.len()]);
     };
     match following(async || look_up(coordinator, (terms, limits), keys, is_valid).await).await {
         // Each valid key gets an admission of its own, which ends in a hit or a miss.
-        Err(StoreError::Moved) => Ok(keys.iter().map(|key| (!is_valid(key)).then_some(false)).collect()),
+        Err(StoreError::Moved) => Ok(keys.iter().map(|key| (!is_valid(key)).then_some(Presence::Missing)).collect()),
         known => known,
     }
 }

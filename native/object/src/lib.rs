@@ -90,7 +90,7 @@ pub use maintenance::drives::LocalDrives;
 pub use maintenance::reconciler::Reconciler;
 pub use metadata::encryption::{CUSTOMER_ALGORITHM, ENCRYPTION, ENCRYPTION_REPLY_HEADERS, SERVICE_KEY};
 pub use metadata::etag::EtagAlgorithm;
-pub use metadata::info::{CacheWrite, ObjectInfo};
+pub use metadata::info::{CacheWrite, ObjectInfo, Presence};
 pub use metadata::object_lock::{AskedLock, LEGAL_HOLD, LOCK_MODE, LockChange, RETAIN_UNTIL, Retention, RetentionMode, cannot_lock};
 pub use metadata::version_id::{NoVersionId, VersionId};
 pub use metadata::{INITIATOR, METADATA_BYTES, Metadata, STORAGE_CLASS};

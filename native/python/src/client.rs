@@ -274,7 +274,7 @@ impl Client {
         objects.collect()
     }
 
-    fn exists(&self, py: Python<'_>, watch: Py<PyAny>, urls: Vec<String>) -> PyResult<Vec<bool>> {
+    fn exists(&self, py: Python<'_>, watch: Py<PyAny>, urls: Vec<String>) -> PyResult<Vec<Option<bool>>> {
         run(py, &watch, 0, |call| self.client.exists(call, &urls))
     }
 

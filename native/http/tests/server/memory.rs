@@ -7,8 +7,8 @@ use openlake_drive::Ballot;
 use openlake_http::{ObjectReader, Objects};
 use openlake_io::Runtime;
 use openlake_object::{
-    Access, Body, BucketView, ByteSpan, CacheLimits, CallMark, EtagAlgorithm, Metadata, ObjectInfo, PartQuery, Purpose, PutTarget, Range,
-    Removed, StoreError, VersionId, Versioning,
+    Access, Body, BucketView, ByteSpan, CacheLimits, CallMark, EtagAlgorithm, Metadata, ObjectInfo, PartQuery, Presence, Purpose,
+    PutTarget, Range, Removed, StoreError, VersionId, Versioning,
 };
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -206,13 +206,18 @@ impl Objects for Memory {
         must_be_null(version)?;
         Ok(self.find(bucket, key)?.0)
     }
-    async fn exists_cached(&self, bucket: BucketView, keys: &[Bytes]) -> Result<Vec<bool>, StoreError> {
+    async fn exists_cached(&self, bucket: BucketView, keys: &[Bytes]) -> Result<Vec<Presence>, StoreError> {
         self.check()?;
         let mut state = self.0.borrow_mut();
         state.cache_lookups.push(keys.len());
         Ok(keys
             .iter()
-            .map(|key| state.objects.contains_key(&(bucket.id, key.clone())))
+            .map(|key| {
+                state
+                    .objects
+                    .get(&(bucket.id, key.clone()))
+                    .map_or(Presence::Missing, |_| Presence::Found)
+            })
             .collect())
     }
     async fn part_span(

@@ -100,7 +100,7 @@ pub(crate) async fn admit_all(
     Ok(try_join_all(sets).await?.into_iter().flatten().flatten().collect())
 }
 
-/// The destination of each slot of a set for a read of many keys, or `None` unless the slot is known to be open.
+/// The destination of each slot of a set for a read of many keys, or `None` if the slot is closed. Empty if that is not known.
 pub(super) async fn admit_set(
     coordinator: &Rc<Coordinator>,
     layout: &Arc<ClusterLayout>,
@@ -113,7 +113,7 @@ pub(super) async fn admit_set(
     check_epoch(coordinator, layout)?;
     let record = match record {
         Ok(record) => record,
-        Err(NotAdmitted::Unknown(_)) => return Ok(vec![None; slots.into()]),
+        Err(NotAdmitted::Unknown(_)) => return Ok(Vec::new()),
         Err(NotAdmitted::TermsExpired(error)) => return Err(error),
     };
     let open = |slot: u8| {

@@ -2,6 +2,7 @@
 
 use crate::cache::admit::{admit_set, confirm_from};
 use crate::error::StoreError;
+use crate::metadata::info::Presence;
 use crate::set::bucket_view::{BucketView, CacheLimits, Terms};
 use crate::set::coordinator::Coordinator;
 use crate::set::destination::Destination;
@@ -22,9 +23,9 @@ pub(crate) async fn look_up(
     (terms, limits): (Terms, CacheLimits),
     keys: &[Bytes],
     is_valid: fn(&Bytes) -> bool,
-) -> Result<Vec<Option<bool>>, StoreError> {
+) -> Result<Vec<Option<Presence>>, StoreError> {
     let layout = &coordinator.slots.layout();
-    let (mut exists, mut groups) = (vec![Some(false); keys.len()], Groups::new());
+    let (mut exists, mut groups) = (vec![Some(Presence::Missing); keys.len()], Groups::new());
     let routing = coordinator.routing.borrow().clone();
     let key_of = |name: &Bytes| Key::new(terms.fence.bucket, Space::Object, name.clone());
     // By set: the first of the keys that a move has yet to take from it, and the indexes of all of them.
@@ -57,19 +58,23 @@ pub(crate) async fn look_up(
     let confirmed = try_join_all(confirmations).await?;
     let sets = groups.iter().map(|(position, by_slot)| async move {
         let homes = admit_set(coordinator, layout, *position, (terms, limits)).await?;
-        let mut requests = Vec::new();
+        let (mut requests, mut learned) = (Vec::new(), Vec::new());
         for (home, indexes) in homes.iter().zip(by_slot) {
-            let Some(home) = home else { continue };
-            requests.extend(indexes.chunks(MAX_LOOKUPS).map(|some| ask(coordinator, terms, home, keys, some)));
+            match home {
+                Some(home) => requests.extend(indexes.chunks(MAX_LOOKUPS).map(|some| ask(coordinator, terms, home, keys, some))),
+                None => learned.extend(indexes.iter().map(|index| (*index, Presence::Unreachable))),
+            }
         }
-        try_join_all(requests).await
+        let found = try_join_all(requests).await?;
+        learned.extend(found.into_iter().flatten().map(|index| (index, Presence::Found)));
+        Ok::<_, StoreError>(learned)
     });
-    for index in try_join_all(sets).await?.into_iter().flatten().flatten() {
-        exists[index] = Some(true);
+    for (index, presence) in try_join_all(sets).await?.into_iter().flatten() {
+        exists[index] = Some(presence);
     }
     // Like any read that is not admitted, these miss.
     for ((_, indexes), _) in leaving.values().zip(confirmed).filter(|(_, is_confirmed)| !is_confirmed) {
-        indexes.iter().for_each(|index| exists[*index] = Some(false));
+        indexes.iter().for_each(|index| exists[*index] = Some(Presence::Missing));
     }
     Ok(exists)
 }

@@ -39,6 +39,15 @@ impl CacheWrite {
     }
 }
 
+/// What a lookup in a cache bucket has found for a key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Presence {
+    Found,
+    Missing,
+    /// Missing, and its home is closed, so a write would be declined.
+    Unreachable,
+}
+
 impl ObjectInfo {
     pub fn of(head: &Head) -> ObjectInfo {
         ObjectInfo {

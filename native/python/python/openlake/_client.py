@@ -259,6 +259,10 @@ class Client:
         Args:
             urls: The objects.
         """
+        return [bool(presence) for presence in self._look_up(urls)]
+
+    def _look_up(self, urls: Iterable[str]) -> builtins.list[bool | None]:
+        """As `exists`, but None for a key of a cache bucket whose drive is unreachable."""
         engine, checked = self._engine(), _urls(urls)
         return engine.native.exists(engine.start(), checked) if checked else []
 

@@ -52,13 +52,13 @@ from typing import Any
 import torch
 from vllm.distributed.kv_transfer.kv_connector.v1.base import KVConnectorBase_V1, KVConnectorRole, KVConnectorTransferResults
 
+from ._connector.chunk_store import ChunkStore
 from ._connector.messages import EndedSaves, Rank, Step
 from ._connector.metrics import PrometheusMetrics, Recorder, Stats
 from ._connector.options import parse_options
 from ._connector.refusals import check_reads, check_settings
 from ._connector.scheduler import SchedulerSide
 from ._connector.worker import WorkerSide
-from ._kv.blocks import BlockStore
 
 __all__ = ["OpenLakeKVConnector"]
 
@@ -74,7 +74,7 @@ class OpenLakeKVConnector(KVConnectorBase_V1):
         check_settings(vllm_config)
         # A cache may evict a chunk after its lookup, and vLLM's default would fail the request. The scheduler reads this next.
         vllm_config.kv_transfer_config.kv_load_failure_policy = "recompute"
-        self._store = BlockStore(**options.store)
+        self._store = ChunkStore(**options.store)
         self._recorder = Recorder(self._store)
         self._invalid_block_ids: set[int] = set()
         if role == KVConnectorRole.WORKER:

@@ -9,8 +9,8 @@ use crate::value::{ValueBody, first_wrong_byte, metadata};
 use crate::workload::{Mix, range, small_size};
 use openlake_io::Runtime;
 use openlake_object::{
-    AskedEncryption, BucketView, CacheLimits, CompletePart, Condition, Listing, Metadata, ObjectInfo, PutTarget, Range, StoreError,
-    etag_of_parts,
+    AskedEncryption, BucketView, CacheLimits, CompletePart, Condition, Listing, Metadata, ObjectInfo, Presence, PutTarget, Range,
+    StoreError, etag_of_parts,
 };
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -237,7 +237,7 @@ impl CacheClient {
             .await
         {
             Ok(found) if found.len() == KEYS => {
-                let count = found.into_iter().filter(|found| *found).count();
+                let count = found.into_iter().filter(|found| *found == Presence::Found).count();
                 self.client.history.count_many("cache keys found by exists", count);
             }
             other => self.client.problem(format!("exists in the cache ended with {other:?}")),

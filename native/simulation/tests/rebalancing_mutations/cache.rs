@@ -5,7 +5,7 @@ use super::move_scene::{CLIENT, NAME, NEW, OLD, Scene, reads_record};
 use bytes::Bytes;
 use openlake_drive::mutation::Mutation;
 use openlake_drive::{Key, Request, Residence, Space};
-use openlake_object::{CacheLimits, Condition, NEWEST_CLUSTER_VERSION, PutTarget, Store};
+use openlake_object::{CacheLimits, Condition, NEWEST_CLUSTER_VERSION, Presence, PutTarget, Store};
 use openlake_simulation::interceptor::Action;
 use openlake_simulation::node::usual_healing;
 use openlake_simulation::operator::Step;
@@ -57,7 +57,7 @@ fn exists(scene: &mut Scene) -> bool {
     let others = (1..8192).map(|number| Bytes::from(format!("{}{number}", ["a", "z"][number % 2])));
     let keys: Vec<Bytes> = [NAME].into_iter().chain(others).collect();
     let found = scene.at(CLIENT, async move |store: Store, bucket| store.exists_cached(bucket, &keys).await);
-    found.expect("hits and misses")[0]
+    found.expect("hits and misses")[0] == Presence::Found
 }
 
 #[test]

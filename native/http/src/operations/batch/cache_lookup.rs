@@ -9,7 +9,7 @@ use crate::request::key_list::Entry;
 use crate::request::route::Operation;
 use crate::state::ServerState;
 use bytes::Bytes;
-use openlake_object::BucketView;
+use openlake_object::{BucketView, Presence};
 
 /// Keys that are parsed, and keys that are authorized, before other requests get a turn.
 const PARSED_AT_ONCE: usize = 1024;
@@ -21,7 +21,7 @@ pub(super) async fn look_up<O: Objects>(
     batch: &Request<'_>,
     shared: &Shared,
     entries: impl Iterator<Item = Result<Entry, Failure>>,
-) -> Result<Option<Vec<bool>>, Failure> {
+) -> Result<Option<Vec<Presence>>, Failure> {
     // Anonymous callers are refused objects with SSE-KMS, and a customer's key is checked against each object.
     if batch.caller.is_anonymous() || shared.customer.is_some() {
         return Ok(None);

@@ -12,6 +12,7 @@ use crate::state::ServerState;
 use crate::transport::input::Input;
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
+use openlake_object::Presence;
 use std::pin::pin;
 
 const FORMAT: ListFormat = ListFormat {
@@ -19,6 +20,8 @@ const FORMAT: ListFormat = ListFormat {
     max_bytes: 4 << 20,
     has_parameters: false,
 };
+/// Asks for a second bitmap. Clients of 0.5.0 would reject the longer body.
+const UNREACHABLE_HEADER: &str = "x-openlake-report-unreachable";
 /// Lookups in flight. They read no object data, so they need no memory for bodies.
 const CONCURRENCY: usize = 64;
 
@@ -35,8 +38,11 @@ pub(crate) async fn head_objects<O: Objects>(
         && let Some(found) = look_up(state, request, &shared, FORMAT.entries(&body)?).await?
     {
         input.meter.charge_keys(found.len().saturating_sub(1) as u64);
-        let byte = |bits: &[bool]| bits.iter().rev().fold(0, |byte, bit| byte << 1 | u8::from(*bit));
-        return Ok(reply_with(found.chunks(8).map(byte).collect()));
+        let mut bitmaps = bitmap_of(&found, Presence::Found);
+        if request.fields.get(UNREACHABLE_HEADER) == Some("1") && found.contains(&Presence::Unreachable) {
+            bitmaps.extend(bitmap_of(&found, Presence::Unreachable));
+        }
+        return Ok(reply_with(bitmaps));
     }
     // Parsed twice: a list of short keys takes many times its size once parsed.
     let mut count = 0_usize;
@@ -53,6 +59,11 @@ pub(crate) async fn head_objects<O: Objects>(
         each_key(state, request, &shared, &body, Pass::Check).await?;
     }
     Ok(reply_with(each_key(state, request, &shared, &body, Pass::LookUp).await?))
+}
+
+fn bitmap_of(found: &[Presence], wanted: Presence) -> Vec<u8> {
+    let byte = |keys: &[Presence]| keys.iter().rev().fold(0, |byte, key| byte << 1 | u8::from(*key == wanted));
+    found.chunks(8).map(byte).collect()
 }
 
 /// The bitmap, by one HeadObject for each key.

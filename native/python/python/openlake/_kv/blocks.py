@@ -143,17 +143,7 @@ class BlockStore:
         Args:
             keys: The names of the blocks below `url`.
         """
-        urls = [self._prefix + key for key in _checked(keys)]
-        if not self.is_available():
-            return [False] * len(keys)
-        try:
-            found = self.client.exists(urls)
-        except Exception as error:
-            self._report(error)
-            return [False] * len(keys)
-        self._missed.difference_update(keys)
-        _remember(self._missed, [key for key, is_hit in zip(keys, found, strict=True) if not is_hit])
-        return [is_hit and key not in self._mismatched for key, is_hit in zip(keys, found, strict=True)]
+        return [bool(presence) for presence in self._look_up(keys)]
 
     def load(self, keys: Sequence[str], blocks: Sequence[Sequence[Buffer]]) -> list[bool]:
         """Fills the blocks in parallel. An object of another size is a miss. After a miss, the content of a block is undefined.
@@ -204,6 +194,20 @@ class BlockStore:
         state = self._state()
         with state.errors_lock:
             return dict(state.errors)
+
+    def _look_up(self, keys: Sequence[str]) -> list[bool | None]:
+        """As `exists`, but None for a key whose drive is unreachable."""
+        urls = [self._prefix + key for key in _checked(keys)]
+        if not self.is_available():
+            return [False] * len(keys)
+        try:
+            found = self.client._look_up(urls)
+        except Exception as error:
+            self._report(error)
+            return [False] * len(keys)
+        self._missed.difference_update(keys)
+        _remember(self._missed, [key for key, is_hit in zip(keys, found, strict=True) if not is_hit])
+        return [is_hit and key not in self._mismatched for key, is_hit in zip(keys, found, strict=True)]
 
     def _patiently(self, operation: Callable[[Client], _Result]) -> _Result:
         """For an operation that has no miss as its result, and so must wait for a rate limit."""
