@@ -284,7 +284,7 @@ function pythonPackage(): readonly Defined[] {
   };
   /** The tests and examples of releases, against today's package. */
   const released = (stage: Stage, part: string, folders: readonly string[], ...variables: readonly string[]): readonly Defined[] =>
-    ['0.3.0', '0.4.0'].map((release) => ({
+    ['0.3.0', '0.4.0', '0.5.0'].map((release) => ({
       ...stage,
       name: `${RELEASED} ${release} ${part}`,
       command: [...python, ...variables, `PYTHONPATH=${folders.join(':')}`, packagePython, `${RELEASED}/main.py`, release, part],

@@ -16,7 +16,7 @@ from sources import Suite, with_optional_private_imports
 from verdicts import Verdicts, parse_exceptions
 
 # The newest first.
-RELEASES = {"0.4.0": "e84c7ed1", "0.3.0": "b19badb2"}
+RELEASES = {"0.5.0": "9ace3e1b", "0.4.0": "e84c7ed1", "0.3.0": "b19badb2"}
 HERE = Path(__file__).resolve().parent
 ROOT, TESTS = HERE.parents[3], "native/python/tests"
 # The fixtures of a release start clusters with these.
