@@ -1,28 +1,24 @@
 """Lets transformers and PEFT resolve a URL. Libraries pass a model's `name_or_path` back to them, such as PEFT for each save."""
 
-import atexit
 import functools
 import importlib.abc
 import importlib.machinery
 import inspect
-import itertools
 import os
 import re
 import sys
-import warnings
 import weakref
 from collections.abc import Callable, Sequence
 from types import MethodType, ModuleType
 from typing import Any
 
 from ._internals import PACKAGES, check, check_module, owners_of, warn_of_missing
+from ._local_twins import check_save
 from ._model_files import CONFIG_NAME, parse_config, read_local
 from ._object_info import is_url
 
 _MODULES = dict.fromkeys(module for name in ("transformers", "peft") for module in (name, *PACKAGES[name].read, *PACKAGES[name].patched))
 _NAME_PARAMETERS = ("pretrained_model_name_or_path", "pretrained_model_name", "model_id", "peft_model_id")
-_SAVED_URLS: set[str] = set()
-_WHOLE_SAVE = "pass the outermost object to openlake.transformers.save_pretrained"
 _WRAPPERS: "weakref.WeakSet[Callable[..., Any]]" = weakref.WeakSet()
 
 
@@ -70,25 +66,6 @@ def _with_base_in_bucket(original: Callable[..., Any]) -> Callable[..., Any]:
     return call
 
 
-def _local_twin(url: str) -> str | None:
-    """The local folder that an unpatched caller, which takes the URL for a path, has made of it or of an ancestor below the bucket."""
-    names = url.rstrip("/").split("/")
-    for height in range(max(len(names) - 3, 1)):
-        for place, folders, files in itertools.islice(os.walk("/".join(names[: len(names) - height])), 1):
-            # Above the parent, one that has only folders merely leads to another prefix.
-            if height < 2 or files or not folders:
-                return os.path.abspath(place)
-    return None
-
-
-@atexit.register
-def _warn_of_local_twins() -> None:
-    """A caller may also make its folder after the patched call has returned."""
-    for url in _SAVED_URLS:
-        if (folder := _local_twin(url)) is not None:
-            warnings.warn(f"{url} lacks the files in the local folder {folder}: {_WHOLE_SAVE}", RuntimeWarning, stacklevel=1)
-
-
 def _saving(original: Callable[..., Any], target: Callable[..., Any], parameter: str) -> Callable[..., Any]:
     @functools.wraps(original)
     def call(owner: Any, /, *arguments: Any, **options: Any) -> Any:
@@ -99,10 +76,7 @@ def _saving(original: Callable[..., Any], target: Callable[..., Any], parameter:
             raise ValueError(f"{parameter} is {place!r}, which is on the local disk: expected the URL as a string, not as a Path")
         if not isinstance(place, str) or not is_url(place):
             return original(owner, *arguments, **options)
-        if (folder := _local_twin(place)) is not None:
-            problem = f"other code has taken it for the local folder {folder}, whose files would not reach the bucket"
-            raise ValueError(f"{parameter} is {place!r}, but {problem}: remove that folder, and {_WHOLE_SAVE}")
-        _SAVED_URLS.add(place)
+        check_save(parameter, place)
         if not arguments:
             del options[parameter]
         return target(MethodType(original, owner), place, *arguments[1:], **options)

@@ -30,7 +30,7 @@ from transformers import (
     pipeline,
 )
 
-from openlake import Client, _pretrained_hooks
+from openlake import Client, _local_twins
 from openlake._internals import PACKAGES, check
 from openlake.torch import load_file
 from openlake.transformers import from_pretrained, load_adapter, save_pretrained
@@ -196,16 +196,41 @@ def test_the_own_methods_save_to_the_bucket(client, base, prefix, tmp_path, monk
 
     # As SentenceTransformer does before it saves its parts, into the folder itself or below it.
     os.makedirs(url := prefix + "outer")
+    Path(url, "modules.json").touch()
     for part, place in ((model, url), (generator.tokenizer, url + "/"), (tuned, url + "/part")):
         with pytest.raises(ValueError, match="whose files would not reach the bucket"):
             part.save_pretrained(place)
     assert list(client.list(url)) == []
-    os.makedirs(prefix + "model")
+    os.makedirs(prefix + "model/pooling")
+    Path(prefix, "model/pooling/config.json").touch()
     with pytest.warns(RuntimeWarning) as warned:
-        _pretrained_hooks._warn_of_local_twins()
+        _local_twins._warn_of_local_twins()
     assert any(f"{prefix}model lacks the files" in str(each.message) for each in warned)
     with pytest.raises(ValueError, match=r"output_dir is .*BucketCheckpoints"):
         transformers.Trainer(model, transformers.TrainingArguments(prefix + "run", use_cpu=True)).train()
+
+
+def test_a_local_folder_of_the_url_without_new_files_does_not_stop_a_save(base, prefix, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(_local_twins, "_saved_urls", set())
+    model = LlamaForCausalLM.from_pretrained(base)
+
+    def save(*urls):
+        for url in urls:
+            model.save_pretrained(url)
+            torch.testing.assert_close(logits(AutoModelForCausalLM.from_pretrained(url)), logits(model))
+
+    os.makedirs(prefix + "a/logs")
+    save(prefix + "a", prefix + "a/final")
+    with warnings.catch_warnings():
+        warnings.simplefilter("error")
+        _local_twins._warn_of_local_twins()
+    Path(prefix, "a/logs/events").touch()
+    save(prefix + "a/final")
+    # What an earlier run has left.
+    (old := Path(prefix, "a/config.json")).write_text("{}")
+    monkeypatch.setattr(_local_twins, "_STARTED_AT", old.stat().st_ctime + 1)
+    save(prefix + "a")
 
 
 def test_a_second_adapter_loads_and_is_swapped_in(base, prefix):
