@@ -45,6 +45,7 @@ _CODES_OF_ONE_FILE = (
 _CODES_OF_UNKNOWN_OBJECT = ("AccessDenied", "InvalidObjectState", "ServiceUnavailable", "SlowDown")
 # So many names almost certainly reach every erasure set.
 _MAX_TESTED_OTHERS = 1000
+_UNKNOWN_VERSION = object()
 _STATES: dict[bool | None, State] = {True: "same", False: "changed", None: "added"}
 _DRY_RUN_VERBS = {"gate": "invalidate", "invalidate": "invalidate", "invalidate_unseen": "invalidate", "set_aside": "rename"}
 _DRY_RUN_VERBS |= {"delete": "delete", "unbind": "remove transformers_weights"}
@@ -110,6 +111,9 @@ class _Copy(Executor):
         self._outcomes: list[bool | Exception] = []
         # By source: the results of `_compare` before the first write, so that no file is compared twice.
         self._compared: dict[str, bool | None] = {}
+        # By name: the versions of local files before their comparison. For objects, they would cost a request each.
+        self._versions: dict[str, object] = {}
+        self._gate_names = set[str]()
         # The files of the plan by name, and those that need no order.
         self._planned: dict[str, File] = {}
         self._unplanned: list[File] = []
@@ -128,8 +132,28 @@ class _Copy(Executor):
             return _compare_object(client, place, lambda: transfer.has_hub_file(client, file, place))
         return _has_copy(client, file.source, place)
 
+    def _compare_again(self, name: str) -> bool | None:
+        """Another copy may have replaced the file since the plan was made, or may do so during a comparison."""
+        file, versions = self._planned[name], self._versions
+        while (version := self.target.version_of(name)) != versions.get(name, _UNKNOWN_VERSION):
+            self._compared[file.source] = self._compare(file)
+            versions[name] = version
+        return self._compared[file.source]
+
+    def is_pending(self, name: str) -> bool:
+        if name not in self._planned:
+            # It is to be removed.
+            return exists(self._client, self.target.place(name)) if self.target.is_bucket else os.path.lexists(self.target.place(name))
+        with contextlib.suppress(OSError, ValueError):
+            return self._planned[name].source not in self._compared or not self._compare_again(name)
+        return True
+
     def _is_there(self, file: File) -> bool | None:
         """As `_compare`, but the headers count too."""
+        name = str(file.name)
+        # Another copy may also have invalidated a gate, and then have ended.
+        if name in self._planned and file.source in self._compared and (name in self._gate_names or not self.target.is_bucket):
+            self._compare_again(name)
         if not (is_equal := self._compared[file.source] if file.source in self._compared else self._compare(file)):
             return is_equal
         is_between_prefixes = self.target.is_bucket and is_url(file.source)
@@ -142,7 +166,9 @@ class _Copy(Executor):
             # A target that is also a source must stay readable.
             try:
                 if file.source not in compared and self._place(file) not in sources:
+                    version = _UNKNOWN_VERSION if target.is_bucket else target.version_of(str(file.name))
                     compared[file.source] = self._compare(file)
+                    self._versions[str(file.name)] = version
             except (OSError, ValueError) as error:
                 # The copy of the file meets an error of its own again, and reports it.
                 if not _concerns_one_file(error):
@@ -265,6 +291,13 @@ class _Copy(Executor):
             self.warnings.append(f"deleted {self.target.place(name)}, which the copied weights supersede")
 
     def apply(self, step: Step) -> None:
+        if step.action == "gate":
+            self._gate_names.update(step.names)
+        elif step.action in ("guard", "invalidate", "invalidate_unseen") and not self._is_dry_run:
+            # These make the folder unloadable at once. Comparing takes long, and another copy may have finished it meanwhile.
+            copied = [name for name in step.names if name in self._planned]
+            if copied and not any(map(self.is_pending, copied)):
+                return
         if self._is_dry_run and step.action not in ("write", "warn"):
             for name in step.names if step.action in _DRY_RUN_VERBS else ():
                 if step.action != "delete" or name not in self.set_aside:

@@ -44,6 +44,10 @@ class Executor:
     def require_sources(self, names: Sequence[str]) -> None:
         """Raises unless the new files can be read."""
 
+    def is_pending(self, name: str) -> bool:
+        """False if another writer has made the planned change of this file meanwhile."""
+        return True
+
     def delete(self, name: str) -> None:
         # Another copy to the same folder may have been faster.
         with contextlib.suppress(FileNotFoundError):
@@ -65,7 +69,8 @@ class Executor:
         """Closes the gates only now, so that a transfer which fails earlier costs no model."""
         if gate := self.gates.get(name):
             with self._lock:
-                while gate.open:
+                is_needed = bool(gate.open) and self.is_pending(name)
+                while is_needed and gate.open:
                     content = self.target.read(closing := gate.open[-1])
                     self.target.write(closing, invalid_content(closing))
                     gate.closed[gate.open.pop()] = content

@@ -107,6 +107,15 @@ class Target:
         result = send(engine, "POST", f"s3://{bucket}", {"remote-verify": "", "prefix": prefix}, max_attempts=1).body
         return b"<Kind>RemoteOnly</Kind>" in result or b"<IsTruncated>false</IsTruncated>" not in result
 
+    def version_of(self, name: str) -> object:
+        """A value that changes when the file is replaced. None if there is no file, or it cannot be examined."""
+        with contextlib.suppress(OSError, ValueError):
+            if self.is_bucket:
+                return self.client.stat(self.place(name)).etag
+            status = os.lstat(self.place(name))
+            return status.st_ino, status.st_size, status.st_ctime_ns
+        return None
+
     def read(self, name: str) -> bytes | None:
         """None for any failure, because a file may have been evicted to a remote that is down."""
         with contextlib.suppress(OSError):
