@@ -5,7 +5,7 @@ import json
 import os
 import re
 import uuid
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple, TypeVar
 
@@ -49,6 +49,22 @@ class _Stored(NamedTuple):
     @property
     def is_own(self) -> bool:
         return _CLAIM in self.names or _STATE in self.listed
+
+
+def _steps_to_delete(stored: Mapping[int, _Stored], newest: int, best: int | None, limit: int) -> list[int]:
+    """As the Trainer rotates them on the disk. A folder that is not our own may be the only copy of something else."""
+    if newest not in stored or not stored[newest].is_complete:
+        return []
+    older = [step for step, each in stored.items() if step < newest and step != best and each.is_own]
+    room, deleted = limit - len({newest, best} - {None}), []
+    for step in sorted(older, reverse=True):
+        # Without a marker, another job may still be uploading it. So it stays as long as it would if it were complete.
+        has_lost_files = _STATE in stored[step].listed and not stored[step].is_complete
+        if room <= 0 or has_lost_files:
+            deleted.append(step)
+        elif stored[step].is_complete:
+            room -= 1
+    return sorted(deleted)
 
 
 def _on_ranks(args: TrainingArguments, function: Callable[[], T]) -> list[T]:
@@ -319,14 +335,11 @@ class BucketCheckpoints(TrainerCallback):
         _Upload(Target(client, self._url(step)), args, folder, seen).publish([], set())
 
     def _delete_old(self, step: int, best: int | None, limit: int) -> None:
-        """As the Trainer does on the disk. A folder that was never completed by this class may be the only copy of something else."""
-        older = {other: each for other, each in self._stored().items() if other < step and other != best and _STATE in each.listed}
-        room = max(limit - len({step, best} - {None}), 0)
-        kept = sorted((other for other, each in older.items() if each.is_complete), reverse=True)[:room]
-        for other in sorted(older.keys() - kept):
-            self._delete(other, older[other].names)
+        stored = self._stored()
+        for other in _steps_to_delete(stored, step, best, limit):
+            self._delete(other, stored[other].names)
 
     def _delete(self, step: int, names: set[str]) -> None:
-        """The marker goes last, so that the next save finishes an interrupted deletion."""
-        for group in (names - {_MARKER}, names & {_MARKER}):
+        """The marker and the claim go last, so that the next save finishes an interrupted deletion."""
+        for group in (names - {_MARKER, _CLAIM}, names & {_MARKER}, names & {_CLAIM}):
             in_parallel(client_or_default(self._client).delete, [self._url(step, name) for name in sorted(group)], 16)

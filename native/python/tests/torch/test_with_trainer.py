@@ -106,6 +106,48 @@ def test_the_limit_and_the_best_checkpoint_hold_across_machines(client, prefix, 
     assert steps_in(client, prefix) == kept
 
 
+def test_a_killed_upload_is_deleted_when_a_complete_one_would_be(client, prefix, tmp_path):
+    options = {"save_steps": 2, "save_total_limit": 2}
+    train(prefix, tmp_path / "first", max_steps=3, **options)
+    for name in ("_SUCCESS", "config.json"):
+        client.delete(f"{prefix}checkpoint-3/{name}")
+    client.put_from(f"{prefix}checkpoint-1/weights", b"copied by the user")
+    with pytest.warns(RuntimeWarning, match="checkpoint-3/ is not resumed from"):
+        train(prefix, tmp_path / "second", max_steps=4, **options)
+    # It could still become the second newest.
+    assert steps_in(client, prefix) == [1, 2, 3, 4]
+    # Another job is uploading this one.
+    client.put_from(f"{prefix}checkpoint-9/.openlake-upload", b"")
+    train(prefix, tmp_path / "second", max_steps=6, **options)
+    assert steps_in(client, prefix) == [1, 4, 6, 9]
+
+
+def test_an_interrupted_deletion_keeps_the_claim(client, observed, prefix, tmp_path):
+    def fail(method, *arguments):
+        if method == "delete":
+            deleted.append(arguments[0].rpartition("/")[2])
+            if deleted[-1] == "weights":
+                raise PermissionError
+
+    for name in (".openlake-upload", "weights"):
+        client.put_from(f"{prefix}checkpoint-1/{name}", b"")
+    observed.before, deleted = fail, []
+    options = {"max_steps": 2, "save_steps": 2, "save_total_limit": 1}
+    with pytest.raises(PermissionError):
+        new_trainer(BucketCheckpoints(prefix, client=observed), tmp_path, **options).train()
+    assert deleted == ["weights"]
+
+
+def test_nothing_is_deleted_behind_a_checkpoint_that_has_lost_a_file(client, observed, prefix, tmp_path):
+    def lose(method, *arguments):
+        if f"{prefix}checkpoint-2/_SUCCESS" in arguments:
+            client.delete(f"{prefix}checkpoint-2/optimizer.pt")
+
+    observed.before = lose
+    train(prefix, tmp_path, client=observed, max_steps=2, save_total_limit=1)
+    assert steps_in(client, prefix) == [1, 2]
+
+
 def test_a_run_under_a_new_url_takes_the_best_checkpoint_along(client, prefix, tmp_path):
     train_with_best(f"{prefix}old", tmp_path / "first", 1, max_steps=3, save_total_limit=2)
     train_with_best(f"{prefix}new", tmp_path / "second", 1, resume=str(tmp_path / "first/checkpoint-3"), save_total_limit=2)
