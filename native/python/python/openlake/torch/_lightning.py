@@ -19,12 +19,18 @@ def lightning_ranks(trainer: Any) -> tuple[int, int]:
     return sampler.get("rank", trainer.global_rank), sampler.get("num_replicas", trainer.world_size)
 
 
-def _restored_progress(trainer: Any) -> tuple[Any, Any] | None:
+def _restored_progress(trainer: Any, is_in_loop: bool) -> tuple[Any, Any] | None:
     """The counters of epochs and batches. For a scheduler, Lightning starts the loader even before it has restored them."""
     fit = trainer.fit_loop
     if saved := trainer._checkpoint_connector._loaded_checkpoint.get("loops", {}).get("fit_loop"):
         return saved["epoch_progress"]["current"], saved["epoch_loop.batch_progress"]
-    return (fit.epoch_progress.current.state_dict(), fit.epoch_loop.batch_progress.state_dict()) if fit.restarting else None
+    return (fit.epoch_progress.current.state_dict(), fit.epoch_loop.batch_progress.state_dict()) if is_in_loop else None
+
+
+def _epoch_length(trainer: Any) -> Any:
+    """In batches. It is infinite for a loader without a length."""
+    combined = trainer.fit_loop._combined_loader
+    return (min if combined._mode == "min_size" else max)(combined.limits or [0])
 
 
 def _is_saved_by_batch(batches: Any) -> bool:
@@ -35,7 +41,7 @@ def _is_saved_by_batch(batches: Any) -> bool:
 def lightning_epoch(trainer: Any) -> int:
     """When it resumes, Lightning starts the loader before `current_epoch` is right."""
     try:
-        if (progress := _restored_progress(trainer)) is None:
+        if (progress := _restored_progress(trainer, trainer.fit_loop.restarting)) is None:
             return int(trainer.fit_loop.epoch_progress.current.processed)
         epochs, batches = progress
         return int(epochs["started" if batches["is_last_batch"] and _is_saved_by_batch(batches) else "processed"])
@@ -55,7 +61,7 @@ def is_restored(trainer: Any) -> bool:
 def lightning_resume(trainer: Any) -> Resume | None:
     """None if the next batch of the training loop is the first of an epoch."""
     try:
-        if (progress := _restored_progress(trainer)) is None:
+        if (progress := _restored_progress(trainer, trainer.fit_loop.restarting)) is None:
             return None
         epochs, batches = progress
         # With `max_steps`, Lightning continues at the batch of the checkpoint even if it has counted the end of that epoch.
@@ -63,8 +69,7 @@ def lightning_resume(trainer: Any) -> Resume | None:
             return None
         if batches["is_last_batch"] and _is_saved_by_batch(batches):
             return None
-        combined, epoch = trainer.fit_loop._combined_loader, epochs["started"] - 1
-        length = (min if combined._mode == "min_size" else max)(combined.limits or [0])
+        epoch, length = epochs["started"] - 1, _epoch_length(trainer)
         earlier = batches["total"]["completed"] - batches["current"]["completed"]
         done = batches["current"]["completed"] + _is_saved_by_batch(batches)
         is_finished = batches["is_last_batch"] and done >= batches["current"]["ready"]
@@ -72,3 +77,28 @@ def lightning_resume(trainer: Any) -> Resume | None:
     except (AttributeError, KeyError):
         # Another release of Lightning, whose position is unknown.
         return Resume(int(trainer.current_epoch), 0, False, False) if getattr(trainer.fit_loop, "restarting", False) else None
+
+
+def _are_miscounted(epochs: Any, batches: Any, length: float, counts_steps: bool) -> bool:
+    """A run that resumes at the end of an epoch can count one end more than starts. Its later checkpoints inherit that."""
+    is_last, is_by_batch = batches["is_last_batch"], _is_saved_by_batch(batches)
+    if is_last and not is_by_batch:
+        # Lightning then runs an empty epoch, which costs no samples if it counts steps.
+        return epochs["processed"] > epochs["started"] and not counts_steps
+    if epochs["processed"] != epochs["started"]:
+        return bool(epochs["processed"] > epochs["started"])
+    if is_by_batch and (not is_last or epochs["completed"] < epochs["processed"]):
+        return True
+    # The epochs alone look like those of a stopped run. But all started ones are in the total, and further batches have run.
+    current = batches["current"]
+    earlier = batches["total"]["completed"] - current["completed"]
+    return bool(current["ready"] and earlier and earlier == epochs["started"] * (current["ready"] if is_last else length))
+
+
+def resumes_miscounted(trainer: Any) -> bool:
+    """Whether Lightning resumes from counters that contradict each other, so that it repeats or omits batches of any dataset."""
+    try:
+        progress = _restored_progress(trainer, trainer.fit_loop.is_resuming)
+        return progress is not None and _are_miscounted(*progress, _epoch_length(trainer), trainer.max_steps != -1)
+    except (AttributeError, KeyError):
+        return False

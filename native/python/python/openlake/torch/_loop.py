@@ -13,7 +13,7 @@ from typing import Any
 from torch.utils.data import DataLoader
 
 from ._frameworks import TESTED_RELEASES, warn_if_untested
-from ._lightning import is_restored, lightning_epoch, lightning_loaders, lightning_ranks, lightning_resume
+from ._lightning import is_restored, lightning_epoch, lightning_loaders, lightning_ranks, lightning_resume, resumes_miscounted
 
 # Of PyTorch and torchdata, only the public attributes of a DataLoader are read.
 _PACKAGES = {*TESTED_RELEASES, "torch", "torchdata"}
@@ -74,7 +74,11 @@ def _describe_resume(loop: Loop, trainer: Any, loader: Any, source: object) -> N
     loaders, resume = lightning_loaders(trainer), lightning_resume(trainer)
     is_read_directly = any(each is loader for each in loaders) and source is not None and loader.dataset is source
     # Lightning restores the position of a loader that has a state.
-    if resume is None or any(hasattr(each, "load_state_dict") for each in ([loader] if is_read_directly else loaders)):
+    if any(hasattr(each, "load_state_dict") for each in ([loader] if is_read_directly else loaders)):
+        return
+    if resumes_miscounted(trainer):
+        loop.resume_problem = "Lightning has miscounted the epochs since an earlier resume at the end of one"
+    if resume is None:
         return
     problem: str | None
     if not is_read_directly or not getattr(loader, "in_order", True):
@@ -84,7 +88,8 @@ def _describe_resume(loop: Loop, trainer: Any, loader: Any, source: object) -> N
         problem = None if resume.is_regular else "earlier epochs had another number of batches"
         if trainer.reload_dataloaders_every_n_epochs and loader.persistent_workers:
             problem = "persistent workers lose count of the epochs if loaders are reloaded"
-    loop.resume_problem = None if resume.is_finished else problem
+    if loop.resume_problem is None and not resume.is_finished:
+        loop.resume_problem = problem
 
 
 def find_loop(source: object = None) -> Loop:
