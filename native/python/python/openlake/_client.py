@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import builtins
+import contextlib
 import functools
 import inspect
 import io
@@ -13,6 +14,7 @@ from typing import Any, Literal, overload
 
 from . import _links
 from ._buffers import Buffer, export, export_all
+from ._empty_folders import empty_parents, forget_parents
 from ._engine import Engine, KnownNodes, Progress
 from ._local_files import download_file, upload_file
 from ._object_info import ObjectInfo
@@ -196,6 +198,7 @@ class Client:
         """
         engine = self._engine()
         version, in_cache = engine.native.put_from(engine.start(_checked(progress)), url, export_all(buffer), put_mode.get(), [])
+        forget_parents(engine.settings.endpoint_url, url)
         return ObjectInfo(url, *version, in_cache)
 
     @overload
@@ -320,6 +323,10 @@ class Client:
             url: The object.
         """
         engine = self._engine()
+        # Another process may have written it. A key that never existed leaves its directory as it is.
+        with contextlib.suppress(OSError):
+            if empty_parents(engine.settings.endpoint_url, url) and self.stat(url):
+                forget_parents(engine.settings.endpoint_url, url)
         engine.native.delete(engine.start(), url)
 
     def flush(self, url: str, timeout: float | None = None, progress: Progress | None = None) -> None:

@@ -8,6 +8,7 @@ from collections.abc import Callable, Mapping
 from concurrent.futures import Future
 from typing import Any
 
+from ._empty_folders import forget_parents
 from ._engine import Engine
 from ._errors import OpenLakeError
 from ._object_info import ObjectInfo
@@ -158,6 +159,7 @@ class Upload:
             conditions = list(self._condition.items())
             version, in_cache = engine.native.complete_upload(engine.start(), self._id, self._parts, self.is_exclusive, conditions)
             self._id = None
+        forget_parents(engine.settings.endpoint_url, self.url)
         return ObjectInfo(self.url, self.size, *version[1:], in_cache)
 
     def release(self) -> None:

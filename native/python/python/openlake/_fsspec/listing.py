@@ -10,14 +10,12 @@ from typing import Any
 from fsspec import AbstractFileSystem
 
 from .._client import Client
+from .._empty_folders import empty_folders, forget_parents
 from .callers import is_from_mapper
 from .entries import Entry, directory, head, list_buckets, list_current, list_versions
 from .options import refuse_others
 
 VERSION_MARK = "?versionId="
-
-# By endpoint, the directories that this process has made and not yet seen a file in. fsspec has an instance for each thread.
-_empty_folders: dict[str, set[str]] = {}
 
 
 class Listing(AbstractFileSystem):  # type: ignore[misc]
@@ -27,7 +25,7 @@ class Listing(AbstractFileSystem):  # type: ignore[misc]
 
     @property
     def _empty_folders(self) -> set[str]:
-        return _empty_folders.setdefault(self._endpoint_url, set())
+        return empty_folders(self._endpoint_url)
 
     def _name(self, path: Any) -> str:
         name: str = self._strip_protocol(path).lstrip("/")
@@ -60,9 +58,7 @@ class Listing(AbstractFileSystem):  # type: ignore[misc]
         return bucket, key, version_id
 
     def _forget_parents(self, name: str) -> None:
-        """From now on they exist as long as they have objects."""
-        while self._empty_folders and "/" in (name := name.rpartition("/")[0]):
-            self._empty_folders.discard(name)
+        forget_parents(self._endpoint_url, name)
 
     def _has_children(self, name: str) -> bool:
         if is_found := any(objects for objects, _ in self.client._pages(f"s3://{name}/", max_keys=1)):
