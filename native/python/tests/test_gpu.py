@@ -1,13 +1,15 @@
 """GPU memory, against a stand-in for the CUDA driver that enforces its rules. test_gpu_direct.py has the paths that need a NIC."""
 
+import asyncio
 import os
 import random
+import threading
 
 import pytest
 from cuda_stand_in import NEEDS_FLUSH, ORDERS_WRITES, Cuda, Tensor, build_driver
 from proxy import flip_middle_bit
 
-from openlake import Client, OpenLakeError
+from openlake import AsyncClient, Client, OpenLakeError
 
 MIB = 1 << 20
 DATA = random.Random(3).randbytes(25 * MIB + 7)
@@ -38,6 +40,25 @@ def test_without_a_nic_a_tensor_round_trips_through_pinned_memory(cuda, client, 
     if transport not in ("http", "direct"):
         [gpu] = [each["gpus"][ORDERS_WRITES] for each in stats["devices"].values()]
         assert gpu["path"] == "pinned host memory" and "needs an RDMA NIC" in gpu["unavailable"][-1]
+
+
+def test_the_async_client_exports_a_tensor_on_the_thread_that_has_its_gpu_and_stream(cuda, cluster, bucket_url):
+    class Watched(Tensor):
+        def __dlpack__(self, *, stream=None):
+            threads.append(threading.current_thread())
+            return super().__dlpack__(stream=stream)
+
+    async def transfer():
+        async with AsyncClient("http") as client:
+            await client.put_from(url, [b"ab", Watched(cuda, ORDERS_WRITES, 2, kernel_value=ord("c"))])
+            await client.get_into(url, buffer=whole)
+            await client.get_ranges_into(url, [(1, part)])
+
+    url, threads = f"{bucket_url}/object", []
+    whole, part = Watched(cuda, ORDERS_WRITES, 4), Watched(cuda, ORDERS_WRITES, 2)
+    asyncio.run(transfer())
+    assert (whole.content(), part.content()) == (b"abcc", b"bc")
+    assert threads == [threading.current_thread()] * 3
 
 
 def test_transfers_leave_the_graph_capture_of_another_thread_valid(cuda, client, bucket_url):

@@ -13,6 +13,7 @@ from collections.abc import AsyncIterator, Callable, Coroutine, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Concatenate, ParamSpec, TypeVar
 
+from ._buffers import Buffer, export, export_all
 from ._client import Client, ObjectInfo
 from ._engine import cancellation
 
@@ -22,14 +23,27 @@ R = TypeVar("R")
 _THREADS = 64
 
 
-def _awaitable(method: Callable[Concatenate[Client, P], R]) -> Callable[Concatenate[AsyncClient, P], Coroutine[Any, Any, R]]:
-    """With the signature of a method of Client, and the description of its arguments."""
+def _export_ranges(ranges: Iterable[tuple[int, Buffer]]) -> builtins.list[tuple[int, object]]:
+    return [(offset, export(buffer)) for offset, buffer in ranges]
+
+
+def _awaitable(
+    method: Callable[Concatenate[Client, P], R], **exporters: Callable[[Any], object]
+) -> Callable[Concatenate[AsyncClient, P], Coroutine[Any, Any, R]]:
+    """With the signature of a method of Client, and the description of its arguments.
+
+    `exporters` are for the arguments that hold buffers. They run on the caller's thread, because only that has its GPU and its stream.
+    """
     name, arguments = method.__name__, (inspect.getdoc(method) or "").partition("Args:")[2]
+    signature = inspect.signature(method)
 
     @functools.wraps(method, ("__name__", "__annotations__"))
     async def call(self: AsyncClient, /, *positional: P.args, **options: P.kwargs) -> R:
         bound: Callable[..., R] = getattr(self.client, name)
-        return await self._run(bound, *positional, **options)
+        given = signature.bind(self.client, *positional, **options)
+        for parameter, exporter in exporters.items():
+            given.arguments[parameter] = exporter(given.arguments[parameter])
+        return await self._run(bound, *given.args[1:], **given.kwargs)
 
     call.__qualname__, call.__doc__ = f"AsyncClient.{name}", f"As `Client.{name}`.\n\nArgs:{arguments}"
     return call
@@ -63,7 +77,9 @@ class AsyncClient:
             self._pool = os.getpid(), ThreadPoolExecutor(_THREADS, "openlake-async")
         cancelled, context = threading.Event(), contextvars.copy_context()
         context.run(cancellation.set, cancelled)
-        call = self._pool[1].submit(context.run, functools.partial(function, *arguments, **options))
+        # The pool keeps its task after it has set the result, and must not be the last to hold a tensor.
+        task = [functools.partial(function, *arguments, **options)]
+        call = self._pool[1].submit(context.run, lambda: task[0]())
         result = asyncio.wrap_future(call)
         try:
             return await asyncio.shield(result)
@@ -79,6 +95,9 @@ class AsyncClient:
             if not result.cancelled():
                 result.exception()
             raise
+        finally:
+            if call.done():
+                task.clear()
 
     async def close(self) -> None:
         """As `Client.close`."""
@@ -88,9 +107,9 @@ class AsyncClient:
             pool[1].shutdown(wait=False)
 
     get = _awaitable(Client.get)
-    get_into = _awaitable(Client.get_into)
-    get_ranges_into = _awaitable(Client.get_ranges_into)
-    put_from = _awaitable(Client.put_from)
+    get_into = _awaitable(Client.get_into, buffer=export)
+    get_ranges_into = _awaitable(Client.get_ranges_into, ranges=_export_ranges)
+    put_from = _awaitable(Client.put_from, buffer=export_all)
     upload_file = _awaitable(Client.upload_file)
     download_file = _awaitable(Client.download_file)
     exists = _awaitable(Client.exists)

@@ -22,10 +22,10 @@ spare = threading.local()
 class Workers:
     """After `cancel`, no call can touch a buffer any more. A forked child has none of the threads, and must not use them."""
 
-    def __init__(self, threads: int) -> None:
+    def __init__(self, threads: int, initializer: Callable[[], object] | None = None) -> None:
         self._pid = os.getpid()
         self._cancelled, self._changed, self._running = threading.Event(), threading.Condition(), set[int]()
-        self._pool = ThreadPoolExecutor(threads, thread_name_prefix="openlake-worker")
+        self._pool = ThreadPoolExecutor(threads, "openlake-worker", initializer)
 
     @property
     def is_inherited(self) -> bool:
@@ -87,12 +87,14 @@ def result_of(future: Future[R]) -> R:
     return future.result()
 
 
-def in_parallel(function: Callable[[T], R], items: Sequence[T], threads: int = 4) -> list[R]:
+def in_parallel(
+    function: Callable[[T], R], items: Sequence[T], threads: int = 4, initializer: Callable[[], object] | None = None
+) -> list[R]:
     """The first failure, or Ctrl-C, cancels all calls. It is raised when none of them can touch a buffer any more."""
     if len(items) < 2:
         return [function(item) for item in items]
     # A future for each item would cost as much as writing a small file.
-    workers, remaining, results = Workers(threads), enumerate(list(items)), dict[int, R]()
+    workers, remaining, results = Workers(threads, initializer), enumerate(list(items)), dict[int, R]()
 
     def work() -> None:
         spare.buffers = []

@@ -20,7 +20,7 @@ from ._pretrained import unverified_buffers
 from ._process import client_or_default, progress_bar, staggered, warn
 from ._shards import find_files, find_tensors
 from ._slices import Selection, block_of
-from ._tensors import CPU, allocate, allocate_unpooled, batches, check_memory, check_target, is_plain, shared_groups
+from ._tensors import CPU, allocate, allocate_unpooled, batches, check_memory, check_target, is_plain, shared_groups, thread_initializer
 from ._transfer import Read, Stored
 
 # Of a tied weight that a file holds twice. Weights that were trained separately differ from their first elements on.
@@ -247,7 +247,7 @@ def _stream(
         device = torch.device("cuda", torch.cuda.current_device())
     groups = deque((sum(map(_Selected.size, group)), group) for group in batches(selected, _Selected.size, limit // _GROUPS))
     pending: deque[tuple[int, Future[dict[str, torch.Tensor]]]] = deque()
-    workers = Workers(2)
+    workers = Workers(2, thread_initializer([device]))
     try:
         with progress_bar("Loading", url, sum(size for size, _ in groups), progress) as advance:
             while groups or pending:

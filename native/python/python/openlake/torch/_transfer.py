@@ -10,7 +10,7 @@ import torch
 from .. import Client, ObjectInfo
 from .._threads import in_parallel
 from ._process import Progress, progress_bar, staggered
-from ._tensors import CPU, allocate, batches, bytes_of, copy_into, is_buffer, on_device, span_elements, synchronize
+from ._tensors import CPU, allocate, batches, bytes_of, copy_into, is_buffer, on_device, span_elements, synchronize, thread_initializer
 
 # Of each thread.
 _STAGING_BYTES = 64 << 20
@@ -106,8 +106,9 @@ def read_tensors(client: Client, reads: Sequence[Read], url: str, progress: bool
         for batch in batches(sorted(ranges, key=lambda part: part.offset), lambda part: 0 if part.is_direct else part.size, _STAGING_BYTES)
     ]
     total_bytes = sum(part.size for _, batch in calls for part in batch)
+    initializer = thread_initializer(device for _, device in groups)
     with progress_bar("Loading", url, total_bytes, progress) as advance:
-        in_parallel(lambda call: _read_ranges(client, call[0], call[1], advance), calls)
+        in_parallel(lambda call: _read_ranges(client, call[0], call[1], advance), calls, initializer=initializer)
 
 
 def _read_ranges(client: Client, source: str | ObjectInfo, ranges: Sequence[_Range], progress: Progress | None) -> None:
@@ -118,7 +119,7 @@ def _read_ranges(client: Client, source: str | ObjectInfo, ranges: Sequence[_Ran
         for part, buffer in pairs:
             if not part.is_direct:
                 copy_into(part.target, buffer.as_strided(part.target.shape, part.strides))
-        # A copy to a GPU can end in a kernel on this thread's stream, which the caller's stream does not wait for.
+        # A copy to a GPU can end in a kernel that is still running when `copy_` returns.
         synchronize(part.target for part in ranges if not part.is_direct)
 
 
