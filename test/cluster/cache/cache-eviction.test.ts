@@ -54,6 +54,20 @@ test('ten times the size is written: the newest objects stay, and other buckets 
   assert.equal((await cluster.totals('turnover'))('declined_total'), 0);
 });
 
+test('each drive keeps one object that is larger than its share, so only a size of one object for each drive is not exceeded', async () => {
+  const drives = 4;
+  for (const [name, objectBytes] of [
+    ['one-share', MIB / drives],
+    ['three-shares', (3 * MIB) / drives],
+  ] as const) {
+    const bucket = await create(name, '1MiB');
+    // One at a time, because such writes to one drive decline each other. Each drive gets some of these keys.
+    for (const key of keysOf('block-', 64)) await bucket.write(cluster.senders, [key], objectBytes);
+    const usage = await describeCache(cluster.send, name);
+    assert.deepEqual([usage('Objects'), usage('Bytes'), usage('Declined')], [drives, drives * objectBytes, 0], name);
+  }
+});
+
 test('an object that was read gets a second chance', async () => {
   const { senders } = cluster;
   const bucket = await create('second-chance', '8MiB');
