@@ -201,21 +201,26 @@ spec:
                         properties:
                           prefix:
                             type: string
+                            nullable: true
                             maxLength: 1024
                             description: Matches objects whose keys have this prefix.
                           tags:
+                            nullable: true
                             type: object
                             additionalProperties:
+                              nullable: true
                               type: string
                               maxLength: 4096
                             maxProperties: 10
                             description: Matches objects that have all of these tags.
                           objectSizeGreaterThan:
                             type: integer
+                            nullable: true
                             minimum: 0
                             description: Matches objects larger than this, in bytes.
                           objectSizeLessThan:
                             type: integer
+                            nullable: true
                             minimum: 1
                             description: Matches objects smaller than this, in bytes.
                         x-kubernetes-preserve-unknown-fields: true
@@ -246,6 +251,7 @@ spec:
                             description: Number of days after which a noncurrent version expires, counted from when it became noncurrent.
                           newerNoncurrentVersions:
                             type: integer
+                            nullable: true
                             minimum: 1
                             maximum: 100
                             description: Number of noncurrent versions of each object to retain.
@@ -347,6 +353,7 @@ spec:
                       description: Bucket at the remote.
                     prefix:
                       type: string
+                      nullable: true
                       maxLength: 512
                       description: Folder in that bucket. Defaults to the whole bucket.
                     mode:
@@ -424,6 +431,7 @@ spec:
                         properties:
                           prefix:
                             type: string
+                            nullable: true
                             maxLength: 512
                             description: Prefix of the keys, relative to the link's. Defaults to all keys.
                           days:

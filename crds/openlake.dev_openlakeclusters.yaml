@@ -792,8 +792,10 @@ spec:
                       type: object
                       properties:
                         matchLabels:
+                          nullable: true
                           type: object
                           additionalProperties:
+                            nullable: true
                             type: string
                             maxLength: 4096
                           maxProperties: 32
@@ -1124,6 +1126,7 @@ spec:
                               description: Bucket at the remote.
                             prefix:
                               type: string
+                              nullable: true
                               maxLength: 1024
                               description: Folder that a link must be in. Defaults to the whole bucket.
                             modes:
@@ -1134,6 +1137,7 @@ spec:
                                   - Backup
                                   - ReadOnly
                                   - WriteBack
+                              nullable: true
                               minItems: 1
                               maxItems: 3
                               description: Allowed modes of a link. Defaults to all three. Without `WriteBack`, a link deletes only the remote objects that it uploaded.

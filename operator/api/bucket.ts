@@ -8,7 +8,7 @@ import { SIZE_PATTERN } from './quantity.ts';
 import { RateLimitField } from './rate-limit.ts';
 import { RemoteBucket, RemoteName } from './remotes.ts';
 import { ClusterReference, PolicyDocument, TENANT_VERSION, tenantStatus } from './tenant.ts';
-import { guarded } from './unknown-fields.ts';
+import { guarded, refusesNull } from './unknown-fields.ts';
 
 export const BUCKET_KIND = 'OpenLakeBucket';
 export const BUCKET_PLURAL = 'openlakebuckets';
@@ -42,10 +42,16 @@ const LifecycleRule = Type.Object(
     }),
     filter: Type.Object(
       {
-        prefix: Type.Optional(Type.String({ maxLength: 1024, description: 'Matches objects whose keys have this prefix.' })),
-        tags: Type.Optional(Strings(10, 'Matches objects that have all of these tags.')),
-        objectSizeGreaterThan: Type.Optional(Type.Integer({ minimum: 0, description: 'Matches objects larger than this, in bytes.' })),
-        objectSizeLessThan: Type.Optional(Type.Integer({ minimum: 1, description: 'Matches objects smaller than this, in bytes.' })),
+        prefix: Type.Optional(
+          Type.String({ ...refusesNull, maxLength: 1024, description: 'Matches objects whose keys have this prefix.' }),
+        ),
+        tags: Type.Optional(Strings(10, 'Matches objects that have all of these tags.', refusesNull)),
+        objectSizeGreaterThan: Type.Optional(
+          Type.Integer({ ...refusesNull, minimum: 0, description: 'Matches objects larger than this, in bytes.' }),
+        ),
+        objectSizeLessThan: Type.Optional(
+          Type.Integer({ ...refusesNull, minimum: 1, description: 'Matches objects smaller than this, in bytes.' }),
+        ),
       },
       { ...guarded, default: {} },
     ),
@@ -68,7 +74,12 @@ const LifecycleRule = Type.Object(
             description: 'Number of days after which a noncurrent version expires, counted from when it became noncurrent.',
           }),
           newerNoncurrentVersions: Type.Optional(
-            Type.Integer({ minimum: 1, maximum: 100, description: 'Number of noncurrent versions of each object to retain.' }),
+            Type.Integer({
+              ...refusesNull,
+              minimum: 1,
+              maximum: 100,
+              description: 'Number of noncurrent versions of each object to retain.',
+            }),
           ),
         },
         guarded,
@@ -108,7 +119,7 @@ const CorsRule = Type.Object(
 const RemoteExpiration = Type.Object(
   {
     prefix: Type.Optional(
-      Type.String({ maxLength: 512, description: "Prefix of the keys, relative to the link's. Defaults to all keys." }),
+      Type.String({ ...refusesNull, maxLength: 512, description: "Prefix of the keys, relative to the link's. Defaults to all keys." }),
     ),
     days: Type.Integer({ minimum: 1, maximum: MAX_EXPIRATION_DAYS, description: 'Age in days at which the remote deletes an object.' }),
   },
@@ -119,7 +130,9 @@ const Link = Type.Object(
   {
     name: RemoteName("Name of an entry of the cluster's `spec.remotes`, whose `allow` must permit this link."),
     bucket: RemoteBucket('Bucket at the remote.'),
-    prefix: Type.Optional(Type.String({ maxLength: 512, description: 'Folder in that bucket. Defaults to the whole bucket.' })),
+    prefix: Type.Optional(
+      Type.String({ ...refusesNull, maxLength: 512, description: 'Folder in that bucket. Defaults to the whole bucket.' }),
+    ),
     mode: Type.Enum(LINK_MODES, {
       description: '`Backup` uploads writes, `ReadOnly` serves remote objects, `WriteBack` does both. Can change only to `WriteBack`.',
     }),

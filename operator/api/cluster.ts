@@ -19,7 +19,7 @@ import { Replacement } from './replacement.ts';
 import { Network, Service } from './service.ts';
 import { StatusSchema } from './status.ts';
 import { Tls } from './tls.ts';
-import { guarded } from './unknown-fields.ts';
+import { guarded, refusesNull } from './unknown-fields.ts';
 import { Disruption, Update } from './update.ts';
 
 export const GROUP = 'openlake.dev';
@@ -248,7 +248,7 @@ export const SpecSchema = Type.Object(
           default: 'Same',
           description: 'Namespaces that may create buckets and users in this cluster: `Same` (its own), `All`, or `Selector`.',
         }),
-        selector: Type.Optional(LabelSelector('Label selector for namespaces. Used with `from: Selector`.', guarded)),
+        selector: Type.Optional(LabelSelector('Label selector for namespaces. Used with `from: Selector`.', guarded, refusesNull)),
         complianceLock: Type.Optional(
           Type.Enum(['Allow', 'Deny'], {
             description:

@@ -1,13 +1,14 @@
 /** Schema of a standard Kubernetes label selector. */
 import { Type } from 'typebox';
 import { Strings } from './pod.ts';
+import type { refusesNull } from './unknown-fields.ts';
 
 const closed = { additionalProperties: false } as const;
 
-export const LabelSelector = (description: string, strictness: typeof closed = closed) =>
+export const LabelSelector = (description: string, strictness: typeof closed = closed, labelOptions?: typeof refusesNull) =>
   Type.Object(
     {
-      matchLabels: Type.Optional(Strings(32)),
+      matchLabels: Type.Optional(Strings(32, undefined, labelOptions)),
       matchExpressions: Type.Optional(
         Type.Array(
           Type.Object(

@@ -23,10 +23,12 @@ export const Resources = (description: string) =>
   Type.Object({ requests: Type.Optional(Quantities), limits: Type.Optional(Quantities) }, { ...closed, description });
 
 /** A map of strings, such as labels. */
-export const Strings = (maxProperties: number, description?: string) =>
+/** `options` apply to the map and to each of its values. */
+export const Strings = (maxProperties: number, description?: string, options: { readonly nullable?: true } = {}) =>
   Type.Unsafe<Readonly<Record<string, string>>>({
+    ...options,
     type: 'object',
-    additionalProperties: { type: 'string', maxLength: 4096 },
+    additionalProperties: { ...options, type: 'string', maxLength: 4096 },
     maxProperties,
     ...(description === undefined ? {} : { description }),
   });

@@ -21,7 +21,7 @@ import {
 } from '../../node/config/remotes.ts';
 import { LINK_MODES } from '../../node/text/link-options.ts';
 import { SecretField } from './encryption.ts';
-import { guarded } from './unknown-fields.ts';
+import { guarded, refusesNull } from './unknown-fields.ts';
 
 const NEEDS_UPGRADE = 'Set it only after an upgrade from 0.4.0 is complete, because older nodes then ignore all remotes.';
 const closed = { additionalProperties: false } as const;
@@ -79,9 +79,12 @@ const AllowRule = Type.Object(
       description: 'Namespace whose buckets may be linked.',
     }),
     bucket: RemoteBucket('Bucket at the remote.'),
-    prefix: Type.Optional(Type.String({ maxLength: 1024, description: 'Folder that a link must be in. Defaults to the whole bucket.' })),
+    prefix: Type.Optional(
+      Type.String({ ...refusesNull, maxLength: 1024, description: 'Folder that a link must be in. Defaults to the whole bucket.' }),
+    ),
     modes: Type.Optional(
       Type.Array(Type.Enum(LINK_MODES), {
+        ...refusesNull,
         minItems: 1,
         maxItems: 3,
         description:

@@ -13,24 +13,42 @@ const PRESERVE = 'x-kubernetes-preserve-unknown-fields';
 /** The options of an object whose unknown fields reach the operator. */
 export const guarded = { additionalProperties: false, [PRESERVE]: true } as const;
 
-type Schema = { readonly properties?: Readonly<Record<string, Schema>>; readonly items?: Schema; readonly [PRESERVE]?: boolean };
+/**
+ * The option of a restriction that a template may leave without a value, as in `prefix: {{ .Values.unset }}`. The API server would drop
+ * the null too. It is kept instead, and refused like an unknown field.
+ */
+export const refusesNull = { nullable: true } as const;
 
-/** `known`: the value without the unknown fields of guarded objects. `unknown`: a problem for each of those. */
+type Schema = {
+  readonly properties?: Readonly<Record<string, Schema>>;
+  readonly additionalProperties?: Schema | boolean;
+  readonly items?: Schema;
+  readonly nullable?: boolean;
+  readonly [PRESERVE]?: boolean;
+};
+
+/** `known`: the value without the unknown fields of guarded objects, and without refused nulls. `unknown`: a problem for each of those. */
 type Split = { readonly known: unknown; readonly unknown: readonly Problem[] };
 
 /** `path` is that of the value, which need not be valid. */
 export function splitUnknown(schema: object, value: unknown, path: string): Split {
-  const { properties, items, [PRESERVE]: isGuarded = false } = schema as Schema;
+  const { properties, additionalProperties, items, [PRESERVE]: isGuarded = false } = schema as Schema;
   if (items !== undefined && Array.isArray(value)) {
     const entries = value.map((entry, index) => splitUnknown(items, entry, `${path}[${index}]`));
     return { known: entries.map(({ known }) => known), unknown: entries.flatMap(({ unknown }) => unknown) };
   }
-  if (properties === undefined || !isObject(value)) return { known: value, unknown: [] };
-  const strangers = isGuarded ? Object.keys(value).filter((key) => !Object.hasOwn(properties, key)) : [];
+  if (!isObject(value)) return { known: value, unknown: [] };
+  const schemaOf = (key: string): Schema => properties?.[key] ?? (typeof additionalProperties === 'object' ? additionalProperties : {});
+  // An object without declared fields, such as a policy, preserves all its fields because they are its content.
+  const strangers = isGuarded && properties !== undefined ? Object.keys(value).filter((key) => !Object.hasOwn(properties, key)) : [];
+  const nulls = Object.keys(value).filter((key) => value[key] === null && schemaOf(key).nullable === true);
   const fields = Object.entries(value)
-    .filter(([key]) => !strangers.includes(key))
-    .map(([key, field]) => ({ key, ...splitUnknown(properties[key] ?? {}, field, `${path}.${key}`) }));
-  const own = strangers.map((key) => unknownKey(key, { schema, path }));
+    .filter(([key]) => !strangers.includes(key) && !nulls.includes(key))
+    .map(([key, field]) => ({ key, ...splitUnknown(schemaOf(key), field, `${path}.${key}`) }));
+  const own = [
+    ...strangers.map((key) => unknownKey(key, { schema, path })),
+    ...nulls.map((key) => ({ path: `${path}.${key}`, value: null, expected: 'a value, or no such field' })),
+  ];
   return {
     known: Object.fromEntries(fields.map(({ key, known }) => [key, known])),
     unknown: [...own, ...fields.flatMap(({ unknown }) => unknown)],

@@ -73,6 +73,12 @@ export function unknownFieldsOf(cluster: OpenLakeCluster | undefined, field: 'al
   return splitUnknown(SpecSchema.properties[field], specOf(cluster)[field], `spec.${field}`).unknown;
 }
 
+/** Without those fields. */
+export function allowedNamespacesOf(cluster: OpenLakeCluster): Partial<OpenLakeCluster['spec']['allowedNamespaces']> {
+  const { known } = splitUnknown(SpecSchema.properties.allowedNamespaces, specOf(cluster).allowedNamespaces, 'spec.allowedNamespaces');
+  return known ?? {};
+}
+
 /** Whether its nodes are about to get a newer configuration. */
 export function isApplyingConfig({ metadata, status }: OpenLakeCluster): boolean {
   const { observedGeneration = metadata.generation, conditions = [] } = status ?? {};

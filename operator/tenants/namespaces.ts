@@ -8,7 +8,7 @@ import { getObject } from '../kube/patch.ts';
 import { resources } from '../kube/resources.ts';
 import { type Finding, no } from '../plan/conditions.ts';
 import { describeMismatch } from '../plan/match-labels.ts';
-import { specOf, unknownFieldsOf } from './find-cluster.ts';
+import { allowedNamespacesOf, unknownFieldsOf } from './find-cluster.ts';
 import type { Member } from './members.ts';
 import type { PassContext } from './pass.ts';
 import { recordedBindings } from './recorded-bindings.ts';
@@ -98,10 +98,10 @@ function judgeLack(check: Check, { isAllowed, isRevoked, newAccount, last }: Ans
   const unknown = explainUndecided(check);
   if (causes.length === 0) return { ...(previous ?? { ...open, lack: unknown }), nextCheckMs: open.nextCheckMs };
   const message = `${causes.join(', and ')}: an administrator enables it with ${command}`;
-  const before = previous ?? recallLapse(check, nowMs);
-  const { lackingSinceMs = nowMs } = before ?? {};
+  const lackingSinceMs = previous === undefined ? recallLapseStart(check.members, nowMs) : (previous.lackingSinceMs ?? nowMs);
   // A change of the cluster's spec is no lapse.
-  const isExcluded = isAllowed === false && before?.rule !== open.rule;
+  const isSameRule = previous === undefined ? mayHaveLostLabel(check) : previous.rule === open.rule;
+  const isExcluded = isAllowed === false && !isSameRule;
   const isClosed = previous?.isClosed === true || nowMs - lackingSinceMs >= GRACE_MS || isExcluded;
   const lack = no(isAllowed === false ? 'NamespaceNotAllowed' : 'NamespaceNotEnabled', message);
   return { ...open, lack, isClosed, lackingSinceMs, binding: isClosed ? undefined : last };
@@ -133,18 +133,24 @@ function explainUndecided({ cluster, namespace }: Check): Finding {
   return no('NamespaceNotEnabled', mayExcludeMore(cluster) ? refused : unanswered);
 }
 
-/** After a restart, the statuses tell since when a label is missing, so that it neither skips the grace period nor extends it. */
-function recallLapse({ cluster, members }: Check, nowMs: number): Pick<NamespaceState, 'rule' | 'lackingSinceMs'> | undefined {
-  const conditions = members.flatMap(({ status }) => status.conditions ?? []);
-  const refusals = conditions.filter(({ reason }) => reason === 'NamespaceNotAllowed');
-  const isByLabel = specOf(cluster).allowedNamespaces?.from === 'Selector';
-  if (!isByLabel || conditions.length === 0 || refusals.some(({ type }) => type === 'Stalled')) return undefined;
-  return { rule: ruleOf(cluster), lackingSinceMs: Math.min(nowMs, ...refusals.map((one) => Date.parse(one.lastTransitionTime))) };
+const conditionsOf = (members: readonly Member[]) => members.flatMap(({ status }) => status.conditions ?? []);
+
+/** The statuses tell since when a label or a RoleBinding is missing, so that a restart neither skips the grace period nor extends it. */
+function recallLapseStart(members: readonly Member[], nowMs: number): number {
+  const lapses = conditionsOf(members).filter(({ reason }) => reason === 'NamespaceNotAllowed' || reason === 'NamespaceNotEnabled');
+  return Math.min(nowMs, ...lapses.map(({ lastTransitionTime }) => Date.parse(lastTransitionTime)));
+}
+
+/** After a restart, whether the statuses show a namespace that a selector has admitted and that is not locked out yet. */
+function mayHaveLostLabel({ cluster, members }: Check): boolean {
+  const conditions = conditionsOf(members);
+  const isLockedOut = conditions.some(({ type, reason }) => type === 'Stalled' && reason === 'NamespaceNotAllowed');
+  return allowedNamespacesOf(cluster).from === 'Selector' && conditions.length > 0 && !isLockedOut;
 }
 
 /** Undefined if it is selected, but an unknown field may be meant to exclude it. */
 async function allows({ cluster, namespace }: Check, client: KubeClient): Promise<boolean | undefined> {
-  const { from = 'Same', selector } = specOf(cluster).allowedNamespaces ?? {};
+  const { from = 'Same', selector } = allowedNamespacesOf(cluster);
   const selected = mayExcludeMore(cluster) ? undefined : true;
   if (from === 'All') return selected;
   // Without a selector nothing is selected, or a forgotten line would open the cluster to all.

@@ -11,7 +11,7 @@ import type { KubernetesObject } from '@kubernetes/client-node';
 // oxlint-disable-next-line typescript/no-explicit-any -- the API server's answer is what is under test, not its type
 export type Json = { [key: string]: any };
 
-export type Content = { readonly body: unknown; readonly type?: 'merge-patch' | 'apply-patch' | 'json' };
+export type Content = { readonly body: unknown; readonly type?: 'merge-patch' | 'json-patch' | 'apply-patch' | 'json' };
 
 export type ApiAnswer<T> = { readonly status: number; readonly body: T /** Of a Status object, else empty. */; readonly message: string };
 
@@ -28,6 +28,7 @@ export type ApiClient = {
 const TYPES = {
   json: 'application/json',
   'merge-patch': 'application/merge-patch+json',
+  'json-patch': 'application/json-patch+json',
   'apply-patch': 'application/apply-patch+yaml',
 } as const;
 

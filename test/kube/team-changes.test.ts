@@ -42,9 +42,16 @@ async function apply({ kind, name, namespace = red }: Tenant, fields: object, re
   return message;
 }
 
+const clusterPath = (): string => `/apis/openlake.dev/v1alpha1/namespaces/${cluster.namespace}/openlakeclusters/minimal`;
+const bucketPath = (): string => `/apis/openlake.dev/v1alpha2/namespaces/${red}/openlakebuckets/data`;
+
 async function patchCluster(spec: object): Promise<void> {
-  const path = `/apis/openlake.dev/v1alpha1/namespaces/${cluster.namespace}/openlakeclusters/minimal`;
-  await cluster.plane.admin.must('PATCH', path, { body: { spec }, type: 'merge-patch' });
+  await cluster.plane.admin.must('PATCH', clusterPath(), { body: { spec }, type: 'merge-patch' });
+}
+
+/** Keeps nulls, as a creation and a server-side apply do. A merge patch removes them. */
+async function replaceField(resource: string, path: string, value: unknown): Promise<void> {
+  await cluster.plane.admin.must('PATCH', resource, { body: [{ op: 'replace', path, value }], type: 'json-patch' });
 }
 
 /** What a pod that starts now gets from the user's Secret. */
@@ -93,6 +100,13 @@ describe('changes to a cluster with a team', () => {
     assert.match(message, /spec\.lifecycle\[0\]\.prefix is an unknown key: expected filter\.prefix; only the other rules are in effect/);
     assert.deepEqual([await lifecycleRules(), await mayList()], [['rule-2 logs/'], false]);
 
+    for (const filter of [{ prefix: null }, { tags: { stage: null } }]) {
+      await replaceField(bucketPath(), '/spec/lifecycle', [{ filter, expiration }, logs]);
+      const refusal = await apply(data, {}, 'SettingRefused');
+      assert.match(refusal, /spec\.lifecycle\[0\]\.filter\.(prefix|tags\.stage) = null: expected a value, or no such field/);
+      assert.deepEqual(await lifecycleRules(), ['rule-2 logs/']);
+    }
+
     await apply(data, { lifecycle: [{ filter: { prefix: 'tmp/' }, expiration }], policy: '{}' }, 'InForce');
     assert.deepEqual(await lifecycleRules(), ['rule-1 tmp/']);
   });
@@ -120,6 +134,19 @@ describe('changes to a cluster with a team', () => {
     await patchCluster({ allowedNamespaces: { selector: { ...allowedNamespaces.selector, matchLabel: null } } });
     await cluster.waitFor('a valid spec', (seen) => condition(seen, 'SpecValid').status === 'True');
     await apply(trainer, { buckets: [READ_WRITE] }, 'InForce');
+  });
+
+  test('a label without a value admits no further namespace, and locks no team out', async () => {
+    await replaceField(clusterPath(), '/spec/allowedNamespaces/selector/matchLabels', { team: null });
+    const status = await cluster.waitFor('the refusal', (seen) => condition(seen, 'Stalled').reason === 'UnknownField');
+    assert.match(condition(status, 'Stalled').message, /matchLabels\.team = null: expected a value/);
+    const newcomer = await cluster.addNamespace();
+    assert.match(await apply({ ...trainer, namespace: newcomer }, {}, 'NamespaceNotEnabled'), /an administrator must correct/);
+    await apply(trainer, { keys: { gracePeriodSeconds: 1 } }, 'InForce');
+    assert.equal(await mayList(), true);
+
+    await patchCluster({ allowedNamespaces });
+    await cluster.waitFor('a valid spec', (seen) => condition(seen, 'SpecValid').status === 'True');
   });
 
   test("the manual's steps lead to TLS without a failed request", async () => {
