@@ -76,7 +76,7 @@ function findShortfall(user: User, { problems, kept = [], held, isWaiting }: Use
   const missing = spec.buckets.map(({ name }) => name).filter((name) => ownerOf(name)?.namespace !== namespace);
   const causes = [
     missing.length > 0 && `spec.buckets: this namespace has no ready OpenLakeBucket named ${missing.join(', ')}`,
-    held.length > 0 && `no new access to ${held.join(', ')} until the bucket's policy is applied: see the status of its OpenLakeBucket`,
+    held.length > 0 && `no new access to ${held.join(', ')} until its OpenLakeBucket is applied in full: see that resource's status`,
     isWaiting && 'a change of access waits for the policy of a bucket, which could not be written yet',
   ].filter((cause) => cause !== false);
   return causes.length === 0 ? undefined : no('BucketsMissing', causes.join('; '));

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import type { OpenLakeCluster } from '../../../operator/api/cluster.ts';
 import type { KubeClient } from '../../../operator/kube/client.ts';
 import { ApiError } from '../../../operator/kube/errors.ts';
+import type { Member } from '../../../operator/tenants/members.ts';
 import { checkNamespace, type NamespaceState } from '../../../operator/tenants/namespaces.ts';
 import type { PassContext } from '../../../operator/tenants/pass.ts';
 import { recordBindings } from '../../../operator/tenants/recorded-bindings.ts';
@@ -30,15 +31,23 @@ class Team {
     this.#state = undefined;
   }
 
-  /** The state after the grace period. */
-  async settle(): Promise<string> {
+  /** What the status of one of its users says. */
+  conditions: readonly object[] = [];
+
+  get nowMs(): number {
+    return this.#nowMs;
+  }
+
+  /** The state after the grace period, or after one pass. */
+  async settle(passes = 2): Promise<string> {
     const client = { request: async (request) => this.#answer(request) } as KubeClient;
     const context = { client, nowMs: () => this.#nowMs, onError: () => undefined } as unknown as PassContext;
-    for (let pass = 0; pass < 2; pass += 1) {
+    for (let pass = 0; pass < passes; pass += 1) {
       this.#nowMs += 60_000;
       const metadata = { namespace: 'home', name: 'lake', annotations: this.#annotations };
       const cluster = { metadata, spec: { allowedNamespaces: { from: this.from } } } as unknown as OpenLakeCluster;
-      this.#state = await checkNamespace({ cluster, namespace: 'team', previous: this.#state, members: [], isDue: true }, context);
+      const members = [{ status: { conditions: this.conditions } }] as unknown as Member[];
+      this.#state = await checkNamespace({ cluster, namespace: 'team', previous: this.#state, members, isDue: true }, context);
       await recordBindings(cluster, new Map([['team', this.#state]]), client);
     }
     return this.#state?.isClosed === true ? 'closed' : (this.#state?.lack?.reason ?? 'enabled');
@@ -100,6 +109,15 @@ test('a namespace stays closed if an edit is undone, also after a restart', asyn
   team.binding = bindingFor('old');
   team.restartAs('new');
   assert.equal(await team.settle(), 'closed');
+});
+
+test('a restart does not extend the grace period of a deleted binding', async () => {
+  const team = await enabledTeam();
+  team.binding = undefined;
+  assert.equal(await team.settle(1), 'NamespaceNotEnabled');
+  team.conditions = [{ type: 'Ready', reason: 'NamespaceNotEnabled', lastTransitionTime: new Date(team.nowMs).toISOString() }];
+  team.restartAs('old');
+  assert.equal(await team.settle(1), 'closed');
 });
 
 test('a role that loses the permission closes the namespace, although its binding is unchanged', async () => {
