@@ -19,6 +19,7 @@ client, but not imports or verification. Needs up to 20 GiB in TMPDIR. Exits wit
 Workloads (default: all)
   model        load one safetensors file into CPU tensors; stream it within a memory bound
   checkpoint   save and load a distributed checkpoint of half the model's size
+  msc          the same over TLS, compared with the manual's two profiles for multi-storage-client
   samples      list a prefix and read its objects of 100 KiB
   files        write and read a file object, with obstore and s3fs; copy a folder, with s5cmd
   download     cp and s5cmd: four files of the model's size; as many files as samples, of 100 KiB and of 4 KiB

@@ -26,11 +26,16 @@ const PYARROW = 'pyarrow==26.0.1';
 const CONNECTOR = 's3torchconnector[dcp]==1.5.0';
 const STREAMER = 'runai-model-streamer-s3==0.18.0';
 const LMCACHE = 'lmcache==0.5.7.post1';
+const S3DLIO = 's3dlio==0.10.0';
+const TORCH = 'torch==2.16.0';
 const HADOOP = 'org.apache.hadoop:hadoop-aws:3.5.0';
 const SPARK = 'org.apache.spark:spark-sql_2.13:4.3.0';
 
 /** These share an environment, as each brings PyTorch: 6 GB. */
-export const withTorch = [CONNECTOR, STREAMER, LMCACHE, 'runai-model-streamer==0.18.0', 'torch==2.16.0', BOTO3];
+export const withTorch = [CONNECTOR, STREAMER, LMCACHE, 'runai-model-streamer==0.18.0', TORCH, BOTO3];
+
+/** It needs a newer OpenTelemetry than LMCache allows, so it cannot join them. */
+export const MSC = ['multi-storage-client[boto3]==1.7.0', BOTO3, AWSCRT];
 
 /** small-ranges.test.ts runs all its programs in this environment. */
 export const withLance = ['pylance==14.0.2', PYARROW, 'safetensors==0.8.0'];
@@ -248,9 +253,26 @@ export const clients = [
   {
     name: 's3dlio (MLPerf Storage)',
     when: 'always',
-    from: { python: ['s3dlio==0.10.0'] },
+    from: { python: [S3DLIO] },
     program: 's3dlio_objects.py',
     job: 'single, batch and multipart upload; whole, ranged and batch download; list, stat, delete',
+  },
+  {
+    name: 's3dlio in a child process',
+    when: 'always',
+    from: { python: [S3DLIO] },
+    program: 's3dlio_checkpoint.py',
+    job: 'calls of MLPerf Storage’s checkpoint workload: upload in parts of 32 MiB, download in 16 ranges at once',
+    limits: '[hangs after a fork](#mlperf-storage) if the parent has used s3dlio',
+    settings: 'the start method `spawn` or `forkserver`',
+  },
+  {
+    name: 'multi-storage-client (NeMo, Megatron)',
+    when: 'asked',
+    from: { python: [...MSC, TORCH, 'numpy'] },
+    program: 'msc_checkpoint.py',
+    job: 'sharded distributed checkpoint of two ranks saved and loaded, with and without `rust_client`',
+    settings: 'a [profile](#multi-storage-client)',
   },
   {
     name: 'Run:ai Model Streamer (vLLM)',

@@ -138,7 +138,7 @@ export const NEEDS = {
   'previous release': withCargo(script('previous-release.mjs')),
   'older releases': withCargo(script('previous-release.mjs older')),
   'language model': { after: ['python'], commands: [script('language-model.mjs')] },
-  loaders: { after: ['python'], commands: [script('loader-bench.mjs')] },
+  loaders: { after: ['python', 'pytorch'], commands: [script('loader-bench.mjs')] },
   'bench client': withGo('bench-client.mjs'),
   fio: { packages: { fio: 'fio' } },
   // Python evicts MinIO's files from the page cache.

@@ -1,9 +1,11 @@
 /** The workloads of `npm run bench:loader`. Each has its own cluster, on which the libraries alternate so that drift affects all alike. */
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { blocksOf } from '../../cluster/users-page.ts';
 import { s5cmdPath } from '../../provision/bench-peer.mjs';
-import { loaderPython, s3fsPython } from '../../provision/loader-bench.mjs';
+import { loaderPython, mscFolder, s3fsPython } from '../../provision/loader-bench.mjs';
 import { pythonFolder } from '../../provision/python-clients.mjs';
-import { packageFolder } from '../../provision/python-package.mjs';
+import { packageFolder, packagePython } from '../../provision/python-package.mjs';
 import { DEFAULT_BUCKET, MIB } from '../loads.ts';
 import { generate, runClient, type Store, settle } from '../measure.ts';
 import { median } from '../median.ts';
@@ -26,9 +28,10 @@ type Entrant = { readonly name: string; readonly library: string; readonly trans
 const DRIVER = join(import.meta.dirname, 'driver.py');
 const FILES_DRIVER = join(import.meta.dirname, 'files.py');
 const DOWNLOADS_DRIVER = join(import.meta.dirname, 'downloads.py');
+const MSC_DRIVER = join(import.meta.dirname, 'msc.py');
 const STEP_LIMIT_SECONDS = 900;
 const READ_AHEAD_MIB = 128;
-/** Of the model in workloads.py. */
+/** Of the model in tensors.py. */
 const LARGEST_TENSOR_MIB = 16;
 const PEERS = ['s3torchconnector', 'boto3'];
 
@@ -39,6 +42,7 @@ function checkpointMib({ modelMib }: Settings): number {
 
 function driverOf(library: string, action: string): readonly string[] {
   if (/^(fill|download) /.test(action)) return [join(pythonFolder, 'bin', 'python'), DOWNLOADS_DRIVER];
+  if (action.endsWith('_msc')) return ['env', `PYTHONPATH=${packageFolder}:${mscFolder}`, packagePython, MSC_DRIVER];
   return [library === 's3fs' ? s3fsPython : loaderPython, /_(file|folder)$/.test(action) ? FILES_DRIVER : DRIVER];
 }
 
@@ -113,6 +117,20 @@ async function checkpoint(settings: Settings): Promise<readonly Comparison[]> {
   ];
 }
 
+async function mscCheckpoint(settings: Settings): Promise<readonly Comparison[]> {
+  await using store = await startOpenLake(settings.folder, { ...FOUR_NODES, tls: true });
+  await prepare(settings, store);
+  const profiles = join(settings.folder, 'msc.yaml');
+  writeFileSync(profiles, blocksOf('multi-storage-client', 'docs/reference/s3-clients.md', 'yaml').join(''));
+  const env = { ...store.env, MSC_CONFIG: profiles, SSL_CERT_FILE: store.env['AWS_CA_BUNDLE'] ?? '' };
+  const entrants = libraries(settings, { ...store, env }, ['msc://openlake', 'msc://openlake-rust']);
+  const [saves = [], loads = []] = await measure(settings, entrants, ['save_msc', 'load_msc']);
+  return [
+    { title: `Save a distributed checkpoint of ${checkpointMib(settings)} MiB over TLS, with one rank`, contenders: saves },
+    { title: 'Load it', contenders: loads },
+  ];
+}
+
 async function dataset(settings: Settings): Promise<readonly Comparison[]> {
   await using store = await startOpenLake(settings.folder, FOUR_NODES);
   await prepare(settings, store, 'fill_samples');
@@ -176,6 +194,7 @@ async function largeGet(settings: Settings): Promise<readonly Comparison[]> {
 export const WORKLOADS: ReadonlyMap<string, (settings: Settings) => Promise<readonly Comparison[]>> = new Map([
   ['model', model],
   ['checkpoint', checkpoint],
+  ['msc', mscCheckpoint],
   ['samples', dataset],
   ['files', files],
   ['download', cpDownloads],

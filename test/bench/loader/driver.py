@@ -5,6 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import torch
 import workloads
+from tensors import verify, weights
 from timing import figures, measured, peak_memory, step
 
 import openlake.torch
@@ -17,14 +18,8 @@ def library():
     return workloads.OpenLake(step["transport"]) if step["library"] == "openlake" else peers[step["library"]]()
 
 
-def verify(found, expected):
-    assert found.keys() == expected.keys()
-    for name, tensor in expected.items():
-        assert found[name].dtype == tensor.dtype and torch.equal(found[name].view(torch.int16), tensor.view(torch.int16)), name
-
-
 def fill_model():
-    openlake.torch.save_file(workloads.weights(step["modelMib"], 0), workloads.ROOT + workloads.MODEL_KEY, client=library().client)
+    openlake.torch.save_file(weights(step["modelMib"], 0), workloads.ROOT + workloads.MODEL_KEY, client=library().client)
 
 
 def fill_samples():
@@ -40,7 +35,7 @@ def fill_samples():
 def load_model():
     with measured():
         tensors = library().load_model()
-    verify(tensors, workloads.weights(step["modelMib"], 0))
+    verify(tensors, weights(step["modelMib"], 0))
 
 
 def stream_model():
@@ -48,18 +43,18 @@ def stream_model():
     reader = library()
     with measured(), peak_memory():
         sums = {name: int(tensor.view(torch.int64).sum()) for name, tensor in reader.stream_model(step["readAheadMib"] << 20)}
-    assert sums == {name: int(tensor.view(torch.int64).sum()) for name, tensor in workloads.weights(step["modelMib"], 0).items()}
+    assert sums == {name: int(tensor.view(torch.int64).sum()) for name, tensor in weights(step["modelMib"], 0).items()}
 
 
 def save_checkpoint():
     """The load that follows verifies it. Each round has other weights, so a stale checkpoint fails."""
-    state = workloads.weights(step["checkpointMib"], step["round"])
+    state = weights(step["checkpointMib"], step["round"])
     with measured():
         library().save_checkpoint(state, f"{step['library']}/")
 
 
 def load_checkpoint():
-    expected = workloads.weights(step["checkpointMib"], step["round"])
+    expected = weights(step["checkpointMib"], step["round"])
     state = {name: torch.zeros_like(tensor) for name, tensor in expected.items()}
     with measured():
         library().load_checkpoint(state, f"{step['library']}/")
@@ -75,7 +70,7 @@ def read_samples():
 def large_get():
     """Into one buffer, after a pass that opens the connections."""
     client, url = library().client, workloads.ROOT + workloads.MODEL_KEY
-    expected = workloads.weights(step["modelMib"], 0)
+    expected = weights(step["modelMib"], 0)
     buffer = torch.empty(client.stat(url).size, dtype=torch.uint8)
     client.get_into(url, buffer)
     for _ in range(LARGE_GET_PASSES):

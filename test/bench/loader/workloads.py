@@ -1,4 +1,4 @@
-"""The data of `npm run bench:loader`, and each workload as each library's documentation shows it."""
+"""The samples of `npm run bench:loader`, and each workload as each library's documentation shows it."""
 
 import os
 import random
@@ -8,7 +8,6 @@ from pathlib import Path
 
 import boto3
 import safetensors.torch
-import torch
 import torch.distributed.checkpoint as dcp
 from botocore.config import Config
 from runai_model_streamer import SafetensorsStreamer
@@ -24,19 +23,7 @@ ROOT = f"s3://{BUCKET}/"
 MODEL_KEY, SAMPLES_PREFIX = "model.safetensors", "samples/"
 SAMPLE_BYTES = 100 << 10
 _POOL = memoryview(random.Random(0).randbytes(2 * SAMPLE_BYTES))
-_LAYER = {"attention": (4096, 2048), "up": (4096, 2048), "gate": (4096, 2048), "down": (2048, 4096), "norm": (2048,)}
-_LAYER_MIB = 64
 _BOTO3_THREADS = 16
-
-
-def weights(mebibytes, seed):
-    """Layers of a transformer in bfloat16, with random bits."""
-    torch.manual_seed(seed)
-    return {
-        f"layers.{layer}.{name}": torch.randint(1 << 62, (*shape[:-1], shape[-1] // 4)).view(torch.bfloat16)
-        for layer in range(mebibytes // _LAYER_MIB)
-        for name, shape in _LAYER.items()
-    }
 
 
 def _sample_body(number):
