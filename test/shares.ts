@@ -61,6 +61,7 @@ export const SHARES = [
   { name: 'tenants', folders: ['operator/tenants', STATEMENTS, 'crds', 'helm', 'docs/start.md'] },
   { name: 'linked', folders: [...below('native', 'remote', 'object/src/link'), 'node/remote', 'test/linked'] },
   { name: 'platforms', folders: [...below('native', 'Cargo.*', 'checksum', 'erasure', 'io'), 'test/macos', 'helm/release/binaries.ts'] },
+  { name: 'mountpoint', folders: ['docs/operating/mountpoint.md', 'test/clients/mounted-cluster.ts', 'test/provision/mount*'] },
 ] as const satisfies readonly Share[];
 
 export type ShareName = (typeof SHARES)[number]['name'];
@@ -77,6 +78,7 @@ const SHARE_BY_NAME: readonly (readonly [RegExp, ShareName])[] = [
   [/^test\/kube\//, 'kube'],
   [/^test\/linked\/|\/(linked_buckets|features)\.rs$/, 'linked'],
   [/macOS$|^ARM |^shuffle /, 'platforms'],
+  [/^test\/clients\/mountpoint\./, 'mountpoint'],
   [/^test\/(clients|conformance|rdma)\/|^native\/fabric\/|\/unavailable_set\.rs$/, 'clients'],
   [/^test\/(node|cluster)\/(?!identities\/|encryption\/)/, 'cluster'],
   [/^test\/(console|faults|drive|operator|cluster\/identities|cluster\/encryption)\//, 'faults'],

@@ -70,6 +70,18 @@ export const NEEDS = {
     commands: [script('s3-clients.mjs all')],
   },
   mounts: { packages: { rclone: 'rclone', s3fs: 's3fs', fusermount3: 'fuse3', pgrep: 'procps', python3: 'python3' } },
+  mountpoint: {
+    ...withCargo(script('mountpoint.mjs')),
+    after: ['mounts'],
+    packages: {
+      cmake: 'cmake',
+      make: 'make',
+      'c++': 'g++',
+      clang: 'clang',
+      'pkg-config': 'pkg-config',
+      '/usr/include/fuse3/fuse.h': 'libfuse3-dev',
+    },
+  },
   'npm cache': { commands: [script('npm-cache.mjs')] },
   dex: { ...withGo('openid-provider.mjs'), whyNot: () => (dex === undefined ? whyNoGo() : undefined) },
   'conformance suite': { ...withGo('conformance-suite.mjs'), whyNot: () => (isSuiteBuilt ? undefined : whyNoGo()) },

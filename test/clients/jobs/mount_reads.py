@@ -37,4 +37,4 @@ seconds = time.monotonic() - started
 digest = hashlib.sha256()
 for place in sorted(pieces):
     digest.update(pieces[place])
-print(digest.hexdigest(), f"{seconds:.2f}")
+print(digest.hexdigest(), f"{seconds:.3f}")
