@@ -1,24 +1,31 @@
-/** Every remedy of the troubleshooting page names the tests that carry it out. */
+/** The sections of the troubleshooting page, and the reasons and metrics that they explain, have tests that carry out their remedies. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { anchorOf } from './anchors.ts';
 import { REMEDIES } from './remedies.ts';
 import { readSource } from './sources.ts';
 
-/** The table rows and bullets of a section, or `text` if it has none. */
-function remediesOf(section: string): string[] {
-  const items = [...section.matchAll(/^[|-] (.*)$(?!\n\|-)/gm)].map(([, item = '']) => item);
-  return items.length > 0 ? items : ['text'];
+const sections = readSource('docs/operating/troubleshooting.md')
+  .split(/^## /m)
+  .slice(1)
+  .map((text) => ({ anchor: anchorOf(text.slice(0, text.indexOf('\n'))), text }));
+
+/** The names from the code with which bullets and table rows begin, apart from a table's header. */
+function leadingNames(text: string): readonly string[] {
+  return [...text.matchAll(/^[|-] \**(`[^`]+`).*$(?!\n\|-)/gm)].map(([, name = '']) => name);
 }
 
-test('each remedy of the troubleshooting page has an entry, and each entry a remedy', () => {
-  const sections = readSource('docs/operating/troubleshooting.md').split(/^## /m).slice(1);
-  const onPage = sections.flatMap((section) => {
-    const [heading = ''] = section.split('\n');
-    const known = Object.keys(REMEDIES[heading] ?? {});
-    return remediesOf(section).map((remedy) => `${heading}: ${known.find((words) => remedy.startsWith(words)) ?? remedy}`);
-  });
-  const listed = Object.entries(REMEDIES).flatMap(([heading, remedies]) => Object.keys(remedies).map((words) => `${heading}: ${words}`));
-  assert.deepEqual(listed.toSorted(), onPage.toSorted());
+test('each section of the troubleshooting page has an entry, and each entry a section', () => {
+  assert.deepEqual(new Set(Object.keys(REMEDIES)), new Set(sections.map(({ anchor }) => anchor)));
+});
+
+test('each reason or metric that has a row or a bullet has an entry, and the page still explains those that have one', () => {
+  for (const { anchor, text } of sections) {
+    const labeled = Object.keys(REMEDIES[anchor] ?? {}).flatMap((label) => label.match(/`[^`]+`/g) ?? []);
+    const untested = leadingNames(text).filter((name) => !labeled.includes(name));
+    const unexplained = labeled.filter((name) => !text.includes(name));
+    assert.deepEqual({ untested, unexplained }, { untested: [], unexplained: [] }, anchor);
+  }
 });
 
 test('every test that is named for a remedy exists', () => {

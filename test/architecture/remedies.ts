@@ -1,6 +1,7 @@
 /**
- * The tests that carry out the remedies of docs/operating/troubleshooting.md. Each section lists its table rows and bullets by their first
- * words, and its prose as `text`. A proof is a file and words of a test's name in it, or says what no test has done.
+ * The tests that carry out the remedies of docs/operating/troubleshooting.md, by the anchor of the section, which alerts link to. A case is
+ * labeled with its reason or metric in code marks, if it has one. Other labels are free, and `text` stands for a whole section. A proof is
+ * a file and words of a test's name in it, or says what no test has done.
  */
 
 type Proof = readonly [file: string, name: string] | { readonly neverRun: string };
@@ -29,113 +30,116 @@ const keyFault = (name: string): Proof => ['test/linked/key-cases.ts', name];
 const memoryRaised: Proof = { neverRun: 'raising io.memory under a load that exhausts it' };
 
 export const REMEDIES: Readonly<Record<string, Readonly<Record<string, readonly Proof[]>>>> = {
-  'An erasure set has lost write quorum': { text: [quorumReturns, writtenOff] },
-  'Objects are at risk': {
-    'Do not drain': [['test/kube/guard.test.ts', 'while a node is down no other may be drained']],
-    'If a missing drive': [driveReturns],
-    'Check that': [healingEnds],
+  'an-erasure-set-has-lost-write-quorum': { text: [quorumReturns, writtenOff] },
+  'objects-are-at-risk': {
+    drains: [['test/kube/guard.test.ts', 'while a node is down no other may be drained']],
+    'returning drive': [driveReturns],
+    healing: [healingEnds],
   },
-  'An erasure set is degraded': { text: [nodeReturns, driveReplaced, spaceFreed] },
-  'Erasure set health is unknown': {
-    'If members have': [{ neverRun: 'opening an admin port that a firewall blocks' }],
-    'Otherwise look': [['test/faults/partition.test.ts', 'with the cluster partitioned in half']],
+  'an-erasure-set-is-degraded': { text: [nodeReturns, driveReplaced, spaceFreed] },
+  'erasure-set-health-is-unknown': {
+    'blocked admin port': [{ neverRun: 'opening an admin port that a firewall blocks' }],
+    partition: [['test/faults/partition.test.ts', 'with the cluster partitioned in half']],
   },
-  'A node is down': {
+  'a-node-is-down': {
     '`NodeNotReady`': [
       ['test/nodes/outage.test.ts', 'a machine loses its power, and has it back'],
       ['test/kube/membership/replace-node.test.ts', 'a node that is lost for good is replaced'],
     ],
     '`NoPod`': [['test/nodes/mistakes.test.ts', 'a namespace whose security level forbids storage pods']],
     '`PodNotRunning`, `PodFailed`': [podCorrected, ['test/nodes/mistakes.test.ts', 'a user who may not read the drives']],
-    '`PodNotRunning` with': [['test/operator/desired/desired.test.ts', 'only if the resource sets an OOM score']],
+    '`PodNotRunning` (OOM score)': [['test/operator/desired/desired.test.ts', 'only if the resource sets an OOM score']],
     '`NotReady`': [['test/kube/begin-and-end.test.ts', 'a node that never starts']],
     '`Serving`': [{ neverRun: 'opening an admin port that a firewall blocks, and deleting a pod whose control plane hangs' }],
   },
-  'A node replacement is blocked': {
+  'a-node-replacement-is-blocked': {
     '`ReplacementInvalid`': [plan('the entry is corrected'), plan('the entry is removed'), plan('the node is prepared')],
     '`NoEligibleSpare`': [plan('a spare is added'), plan('the node is replaced manually')],
     '`ReplacementUnsafe`': [plan('other members return'), plan('all that are lost are powered off and replaced')],
     '`TooManyNodesDown`': [plan('the nodes return'), plan('the nodes are replaced manually')],
     '`ReplacementStalled`': [plan('the new node is repaired'), plan('another node replaces it')],
   },
-  'A drive failed': {
-    '**Rejected at startup**': [
+  'a-drive-failed': {
+    'wrong drive': [
       ['test/faults/wrong-drives.test.ts', 'all is there when it is back'],
       ['test/drive/written-over.test.ts', 'is refused with the command that brings it back'],
     ],
-    '**I/O errors:**': [driveReplaced, { neverRun: 'reading the SMART data of a real drive' }],
-    '**Unresponsive:**': [['native/simulation/tests/hung_drives.rs', 'a_drive_that_hangs_costs_little']],
+    'failing drive': [driveReplaced, { neverRun: 'reading the SMART data of a real drive' }],
+    'hung drive': [['native/simulation/tests/hung_drives.rs', 'a_drive_that_hangs_costs_little']],
   },
-  'Drives are full': {
+  'drives-are-full': {
     text: [
       spaceFreed,
       ['test/cluster/storage/reclaimed-space.test.ts', 'accepts new ones soon after deletes'],
       move('ends_once_a_pool_is_added'),
     ],
   },
-  'A pool change is blocked': {
+  'a-pool-change-is-blocked': {
     '`InsufficientCapacity`': [plan('space is freed'), plan('a pool is added'), plan('decommission is unset')],
     '`LastPool`': [plan('a pool is added'), plan('decommission is unset')],
     '`NodesNotEligible`': [plan('more nodes are provided')],
     '`LayoutImpossible`': [plan('the pool is corrected'), plan('the pool is removed from the spec')],
     '`UpgradeRequired`': [plan('all nodes are upgraded'), plan('the pool is removed from the spec')],
   },
-  'Rebalancing is stalled': {
+  'rebalancing-is-stalled': {
     '`WaitingForNodes`': [plan('the node returns')],
     '`TargetFull`': [move('ends_once_a_pool_is_added'), move('a_move_to_a_full_target_ends_once_objects_are_deleted')],
     '`TargetDegraded`': [move('a_move_waits_while_its_target_lacks_a_slot'), move('a_move_waits_while_its_source_has_no_write_quorum')],
     '`Stuck`': [loss('a_stuck_move_ends_once_all_drives_answer_or_the_version_is_deleted')],
   },
-  'A linked bucket lags': {
+  'a-linked-bucket-lags': {
     '`Unavailable`': [linkResumes],
     '`Syncing`': [{ neverRun: 'raising the bandwidth to a remote' }],
   },
-  'A remote is unavailable': { text: [linkResumes] },
-  'A link is blocked': {
+  'a-remote-is-unavailable': { text: [linkResumes] },
+  'a-link-is-blocked': {
     '`Denied`': [linkResumes],
     '`Degraded`': [['native/simulation/tests/linked_buckets/lost_remote.rs', 'an_idle_backup_notices_that_its_bucket_is_gone']],
-    '`Suspended`, with': [['test/linked/integrity.test.ts', 'a changed endpoint is accepted']],
+    '`Suspended` (changed endpoint)': [['test/linked/integrity.test.ts', 'a changed endpoint is accepted']],
     '`Suspended`': [linkResumes],
-    '`Stuck`, with': [lost('a new link overwrites a newer remote object only with --force'), lost('is kept by sync --force')],
+    '`Stuck` (newer remote object)': [
+      lost('a new link overwrites a newer remote object only with --force'),
+      lost('is kept by sync --force'),
+    ],
     '`Stuck`': [['test/console/links.test.ts', 'the link recovers once it is deleted'], keyFault('deleting them ends the fault')],
   },
-  'A linked bucket differs from its remote': {
-    'The remote has lost': [
+  'a-linked-bucket-differs-from-its-remote': {
+    'loss at the remote': [
       lost('verify --repair restores the remote'),
       lost('the commands in its messages repair it'),
       lost('a read-only link holds an import too'),
     ],
-    'The change at the remote': [lost('sync --force accepts what a held import found')],
-    'The reason names an expiration': [['test/linked/guard-cases.ts', 'until the command in its status confirms that']],
-    'A repair leaves': [lost('can be restored there or deleted')],
-    'Keys are `Unlisted`': [lost('until the object with the name of their folder is gone')],
+    'intended change': [lost('sync --force accepts what a held import found')],
+    expiration: [['test/linked/guard-cases.ts', 'until the command in its status confirms that']],
+    'unrepairable objects': [lost('can be restored there or deleted')],
+    'unlisted keys': [lost('until the object with the name of their folder is gone')],
   },
-  'Keys cannot be read from a remote': {
+  'keys-cannot-be-read-from-a-remote': {
     text: [keyFault('until it is restored or written again'), keyFault('until it is readable again')],
   },
-  'A link is not verified': { text: [lost('verify names what a backup lacks')] },
-  'Healing is stalled': {
-    'Too many other drives': [['native/simulation/tests/unrecoverable.rs', 'a_backfill_waits_for_other_drives_and_ends_when_they_return']],
-    'Another replacement drive': [['native/simulation/tests/replaced_at_once.rs', 'are_filled_one_after_the_other']],
-    'The list of unrecoverable': [['native/drive/src/tests/unrecoverable.rs', 'takes_more_once_keys_are_forgotten']],
+  'a-link-is-not-verified': { text: [lost('verify names what a backup lacks')] },
+  'healing-is-stalled': {
+    'missing sources': [['native/simulation/tests/unrecoverable.rs', 'a_backfill_waits_for_other_drives_and_ends_when_they_return']],
+    'queued backfill': [['native/simulation/tests/replaced_at_once.rs', 'are_filled_one_after_the_other']],
+    'full list': [['native/drive/src/tests/unrecoverable.rs', 'takes_more_once_keys_are_forgotten']],
     '`openlake_heal_failures_total`': [{ neverRun: "finding the cause of failures in a node's log" }],
   },
-  'Objects are unrecoverable': {
+  'objects-are-unrecoverable': {
     text: [loss('a_version_with_too_few_shards_blocks_no_request'), loss('lists_more_objects_than_one_record_holds')],
   },
-  'A certificate is expiring': {
+  'a-certificate-is-expiring': {
     text: [
       ['test/cluster/encryption/peer-tls.test.ts', 'an expired certificate is refused until it is renewed'],
       ['test/kube/tls/s3-tls.test.ts', 'all nodes present a renewed certificate'],
     ],
   },
-  'Clock skew': { text: [['native/simulation/tests/hot_key.rs', 'writes_again_when_its_clock_is_right']] },
-  'A member is slow': {
+  'clock-skew': { text: [['native/simulation/tests/hot_key.rs', 'writes_again_when_its_clock_is_right']] },
+  'a-member-is-slow': {
     '`SlowNode`': [{ neverRun: 'raising the CPU request of a starved node' }],
     '`SlowLink`': [{ neverRun: 'repairing a real network link that is slow' }],
     '`SlowDrive`': [driveReplaced],
   },
-  'Requests are slow': {
+  'requests-are-slow': {
     '`storage_ms`': [slowLog],
     '`memory_ms`': [slowLog, memoryRaised],
     '`receiving_ms`': [slowLog],
@@ -144,24 +148,24 @@ export const REMEDIES: Readonly<Record<string, Readonly<Record<string, readonly 
     '`openlake_damaged_blocks_read_total`': [damageHealed],
     '`openlake_reconstructed_blocks_total`': [['test/cluster/monitoring.test.ts', 'reads reconstruct blocks only on a degraded set']],
     '`openlake_read_repairs_total`': [quorumReturns],
-    'Slow drive': [{ neverRun: 'finding and replacing a real drive that is slow' }],
-    Network: [{ neverRun: 'relieving a congested network' }],
-    CPU: [{ neverRun: 'raising io.cores on a saturated node' }],
-    Healing: [['native/simulation/tests/backfill.rs', 'throttle_a_backfill_which_still_ends']],
+    drive: [{ neverRun: 'finding and replacing a real drive that is slow' }],
+    network: [{ neverRun: 'relieving a congested network' }],
+    cpu: [{ neverRun: 'raising io.cores on a saturated node' }],
+    backfill: [['native/simulation/tests/backfill.rs', 'throttle_a_backfill_which_still_ends']],
   },
-  'RDMA falls back': {
+  'rdma-falls-back': {
     text: [
       ['test/node/text/transfer-summary.test.ts', 'the main reason comes with its remedy'],
       { neverRun: 'repairing a real RDMA network' },
     ],
   },
-  'Requests fail': {
-    '503 for some keys': [quorumReturns],
+  'requests-fail': {
+    'lost quorum': [quorumReturns],
     '`503 SlowDown`': [['test/node/engine/queue.process.test.ts', 'answers SlowDown to more'], memoryRaised],
-    '503 for SSE-KMS': [['test/node/kms/key-service.process.test.ts', 'nodes get keys from Vault, and know why they get none']],
-    '507': [spaceFreed],
+    'key service': [['test/node/kms/key-service.process.test.ts', 'nodes get keys from Vault, and know why they get none']],
+    'full drives': [spaceFreed],
   },
-  'Downloads break off': {
+  'downloads-break-off': {
     '`client_closed`': [abort('a_client_that_hangs_up_is_told_from_one_that_reads_nothing')],
     '`client_slow`': [abort('a_client_that_hangs_up_is_told_from_one_that_reads_nothing')],
     '`overwritten`': [abort('a_version_that_is_gone_is_no_outage')],
@@ -169,7 +173,7 @@ export const REMEDIES: Readonly<Record<string, Readonly<Record<string, readonly 
     '`memory`': [memoryRaised, { neverRun: 'a download that finds no memory even when it is overdue' }],
     '`internal`': [{ neverRun: 'an object whose data does not match its size' }],
   },
-  'Reconciliation is stalled': {
+  'reconciliation-is-stalled': {
     '`Invalid`': [plan('Invalid and PoolNotDrained end')],
     '`UnknownField`': [['test/kube/team-changes.test.ts', 'a misspelled selector admits no further namespace']],
     '`LayoutNotRecovered`': [
@@ -189,20 +193,20 @@ export const REMEDIES: Readonly<Record<string, Readonly<Record<string, readonly 
     '`ChildRefused`': [operator('what the API server refuses is Stalled')],
     '`ChildNotOurs`': [operator('an object in the place of a child')],
   },
-  'A bucket or user is stalled': { text: [['test/kube/team-changes.test.ts', 'a lifecycle rule with a misplaced prefix stops deleting']] },
-  'Drains are not guarded': { text: [protection('guards that admission refuses')] },
-  'The platform can remove nodes': {
+  'a-bucket-or-user-is-stalled': { text: [['test/kube/team-changes.test.ts', 'a lifecycle rule with a misplaced prefix stops deleting']] },
+  'drains-are-not-guarded': { text: [protection('guards that admission refuses')] },
+  'the-platform-can-remove-nodes': {
     '`BudgetNotEnforced`': [['test/kube/membership/marked-nodes.test.ts', 'reported until it is acknowledged']],
     '`NodeMarkedForRemoval`': [['test/kube/membership/marked-nodes.test.ts', 'members move in the order of the drains']],
   },
-  'The operator is down or failing': {
+  'the-operator-is-down-or-failing': {
     '`waiting`': [operator('an operator waits for a CRD')],
     '`reconcile failed`': [operator('whichever write fails, the end is the same')],
-    'If pods are running': [operator('an operator leads once it may write its Lease')],
+    'leader election': [operator('an operator leads once it may write its Lease')],
   },
-  'A new cluster does not become Ready': {
-    '**No pods:**': [['test/kube/whole-path.test.ts', 'with four labelled nodes the pods run'], secretCorrected],
-    '**`DrivesHoldData`:**': [['test/kube/begin-and-end.test.ts', 'adopts it on request']],
-    '**Some members': [['test/kube/begin-and-end.test.ts', 'a node that never starts']],
+  'a-new-cluster-does-not-become-ready': {
+    'no pods': [['test/kube/whole-path.test.ts', 'with four labelled nodes the pods run'], secretCorrected],
+    '`DrivesHoldData`': [['test/kube/begin-and-end.test.ts', 'adopts it on request']],
+    'missing member': [['test/kube/begin-and-end.test.ts', 'a node that never starts']],
   },
 };

@@ -13,6 +13,7 @@ import { joinParts, SHARED_FILE } from '../../node/config/file.ts';
 import type { FabricTools } from '../../node/engine/addon.ts';
 import { validateCluster } from '../../operator/api/validate.ts';
 import { planCluster } from '../../operator/plan/members/plan-cluster.ts';
+import { readSource } from '../architecture/sources.ts';
 import { runProgram } from '../cluster/cluster.ts';
 import { assertConsoleServed } from '../console/served.ts';
 import { reservePort } from '../support/ports.ts';
@@ -132,7 +133,8 @@ describe('images', () => {
       [],
     );
     for (const image of [node, operator]) assert.match(readFileSync(join(image.folder, 'app/LICENSE'), 'utf8'), /Apache License/);
-    for (const image of [node, operator]) assert.match(readFileSync(join(image.folder, 'app/SOURCES.md'), 'utf8'), /Written offer/);
+    for (const image of [node, operator])
+      assert.equal(readFileSync(join(image.folder, 'app/SOURCES.md'), 'utf8'), readSource('SOURCES.md'));
     assert.ok(!existsSync(join(node.folder, 'app/operator')) && !existsSync(join(operator.folder, 'app/native')));
     for (const image of [node, operator]) {
       for (const tool of ['cargo', 'rustc', 'npm', 'gcc']) assert.ok(!existsSync(join(image.folder, 'usr/local/bin', tool)), tool);

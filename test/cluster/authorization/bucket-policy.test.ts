@@ -17,9 +17,10 @@ import { clusterConfigs, NodeProcess, temporaryFolder } from '../../node/engine/
 const Bucket = 'models';
 const page = readFileSync(join(import.meta.dirname, '../../../docs/operating/access.md'), 'utf8');
 
-/** The policy that the page shows below a line. */
-function exampleBelow(line: string): string {
-  const [, text = ''] = /```json\n(.*?)```/s.exec(page.slice(page.indexOf(`\n${line}`))) ?? [];
+/** The first policy on the page that contains a key, an action or a resource. */
+function exampleWith(name: string): string {
+  const examples = [...page.matchAll(/```json\n(.*?)```/gs)].map(([, json = '']) => json);
+  const text = examples.find((json) => json.includes(name)) ?? assert.fail(`no example has ${name}`);
   return text.includes('"Statement"') ? text : `{"Version":"2012-10-17","Statement":[${text}]}`;
 }
 
@@ -51,35 +52,35 @@ test('each policy on the access page has its documented effect', async () => {
   ] as const;
   assert.deepEqual(await statuses(...all), [403, 403, 403, 403, 403], 'a new bucket is private');
 
-  await put(exampleBelow('## Allow public reads'));
+  await put(exampleWith('models/public/*'));
   assert.deepEqual(await statuses(...all), [200, 403, 403, 403, 403]);
-  const fromNetwork = exampleBelow('Allow reads and listings');
+  const fromNetwork = exampleWith('aws:SourceIp');
   await put(fromNetwork);
   assert.deepEqual(await statuses(...all), [403, 403, 403, 403, 403]);
   await put(fromNetwork.replace('10.0.0.0/8', '127.0.0.0/8'));
   assert.deepEqual(await statuses(...all), [200, 200, 200, 200, 403]);
-  await put(exampleBelow('Allow listing one prefix'));
+  await put(exampleWith('s3:prefix'));
   assert.deepEqual(await statuses(...all), [403, 403, 200, 403, 403]);
-  await put(exampleBelow('Allow uploads only'));
+  await put(exampleWith('models/incoming/*'));
   assert.deepEqual(await statuses(...all, ['GET', '/incoming/a'], ['DELETE', '/incoming/a']), [403, 403, 403, 403, 200, 403, 403]);
 
   const get = (): Promise<unknown> => client.send(new GetObjectCommand({ Bucket, Key: 'public/a' }));
   const remove = (): Promise<unknown> => client.send(new DeleteObjectCommand({ Bucket, Key: 'public/a' }));
-  await put(exampleBelow('Require [TLS]'));
+  await put(exampleWith('aws:SecureTransport'));
   await assert.rejects(get, { name: 'AccessDenied' });
-  await put(exampleBelow('Deny deletes'));
+  await put(exampleWith('s3:Delete*'));
   await get();
   await assert.rejects(remove, { name: 'AccessDenied' });
   await client.send(new DeleteBucketPolicyCommand({ Bucket }));
   await remove();
 
-  await put(exampleBelow('## Allow public reads'));
+  await put(exampleWith('models/public/*'));
   await client.send(new PutObjectCommand({ Bucket, Key: 'public/a', Body: 'text' }));
   const block = (PublicAccessBlockConfiguration: object): Promise<unknown> =>
     client.send(new PutPublicAccessBlockCommand({ Bucket, PublicAccessBlockConfiguration }));
   await block({ BlockPublicPolicy: true });
   assert.equal(await ask('GET', '/public/a'), 200, 'the policy that is there stays');
-  await assert.rejects(put(exampleBelow('Allow uploads only')), { name: 'AccessDenied', message: /BlockPublicPolicy/ });
+  await assert.rejects(put(exampleWith('models/incoming/*')), { name: 'AccessDenied', message: /BlockPublicPolicy/ });
   await block({ RestrictPublicBuckets: true });
   assert.equal(await ask('GET', '/public/a'), 403);
   await get();

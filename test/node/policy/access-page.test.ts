@@ -19,7 +19,7 @@ test('every policy on the page is accepted', () => {
 });
 
 test('the page lists exactly the condition keys that have values', () => {
-  const [table = ''] = /^\| Keys .*?\n\n/ms.exec(page) ?? [];
+  const table = page.split('\n\n').find((block) => block.startsWith('|') && block.includes('`aws:SourceIp`')) ?? '';
   const cells = table.split('\n').map((line) => line.split('|')[1]);
   const listed = [...cells.join().matchAll(/`([^`]+)`/g)].map(([, key = '']) => key);
   assert.deepEqual(listed.toSorted(), suppliedKeys.toSorted());
