@@ -9,6 +9,7 @@ import { httpRequest } from '../client/http-request.ts';
 import { joinEndpoint } from '../config/check.ts';
 import type { NodeConfig } from '../config/schema.ts';
 import { wallMs } from '../engine/clock.ts';
+import { deadlineAfter } from '../runtime/deadline.ts';
 import { messageOf } from '../text/message-of.ts';
 import { proofFor } from './proof.ts';
 
@@ -53,7 +54,7 @@ async function ask(call: AdminCall & { token: string }, scheme: 'http' | 'https'
   const { member, route, body: sent, token, agents } = call;
   const proof = call.sendsToken === true ? token : proofFor({ token, route, body: sent, node: member.id, nowMs: wallMs() });
   const headers = { authorization: `Bearer ${proof}`, 'user-agent': 'openlake' };
-  const request = { headers, rejectUnauthorized: false, signal: 'signal' in call ? call.signal : AbortSignal.timeout(call.timeoutMs) };
+  const request = { headers, rejectUnauthorized: false, signal: 'signal' in call ? call.signal : deadlineAfter(call.timeoutMs) };
   try {
     const { status, body } = await httpRequest(`${scheme}://${joinEndpoint(member.address, member.admin_port)}${route}`, {
       ...request,

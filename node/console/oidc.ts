@@ -8,6 +8,7 @@ import type { TypedServer } from '../admin/routes/health.ts';
 import type { ConsoleConfig, ConsoleOidc } from '../config/console.ts';
 import type { Provider } from '../identity/identities.ts';
 import { discoverEndpoint, readObject, requestPinned, type Trust } from '../identity/provider-keys.ts';
+import { deadlineAfter } from '../runtime/deadline.ts';
 import { messageOf } from '../text/message-of.ts';
 import type { AuthorizationRequest, AuthorizationResponse, TokenRequest, TokenResponse } from './public-settings.ts';
 import { Refusal } from './refusal.ts';
@@ -47,7 +48,7 @@ export function addOidcRoutes(server: TypedServer, source: OidcSource, originOf:
     try {
       const provider = await source.provider(oidc.issuer);
       if (provider === undefined) throw new Refusal(409, `${oidc.issuer} is not registered as an IAM OpenID Connect provider`);
-      return await ask(oidc, { signal: AbortSignal.timeout(PROVIDER_TIMEOUT_MS), thumbprints: provider.thumbprints });
+      return await ask(oidc, { signal: deadlineAfter(PROVIDER_TIMEOUT_MS), thumbprints: provider.thumbprints });
     } catch (error) {
       throw error instanceof Refusal ? error : new Refusal(502, `Cannot sign in with ${oidc.name}: ${messageOf(error)}`);
     } finally {

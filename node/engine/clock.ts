@@ -1,4 +1,4 @@
-/** The only place in the node that reads clocks and sets timers. Other code receives them as arguments, so that tests can control time. */
+/** The node's clocks and timers, apart from `node/runtime/deadline.ts`. Code that tests run in their own time receives them as arguments. */
 
 /** Milliseconds since 1970. */
 export function wallMs(): number {

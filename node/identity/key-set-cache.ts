@@ -3,6 +3,7 @@
  * flight and one per interval, whether it succeeds or fails.
  */
 import { createLocalJWKSet, type JSONWebKeySet } from 'jose';
+import { deadlineAfter } from '../runtime/deadline.ts';
 import { messageOf } from '../text/message-of.ts';
 
 const TIMEOUT_MS = 5_000;
@@ -63,7 +64,7 @@ export class KeySetCache {
 
   async #load(atMs: number): Promise<void> {
     try {
-      this.#cached = { keys: parseKeySet(await this.#fetch(AbortSignal.timeout(TIMEOUT_MS))), atMs };
+      this.#cached = { keys: parseKeySet(await this.#fetch(deadlineAfter(TIMEOUT_MS))), atMs };
       this.#failure = undefined;
     } catch (error) {
       this.#failure = messageOf(error);

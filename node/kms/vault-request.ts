@@ -1,6 +1,7 @@
 /** One POST to a Vault server, or to the active server that a standby redirects it to. */
 import { httpRequest } from '../client/http-request.ts';
 import type { KmsConfig } from '../config/schema.ts';
+import { deadlineAfter } from '../runtime/deadline.ts';
 import { messageOf } from '../text/message-of.ts';
 import { readTextLossily } from '../text/text-file.ts';
 import { KmsError } from './kms-error.ts';
@@ -26,7 +27,7 @@ export async function postToVault(
   { path, body, token }: { readonly path: string; readonly body: object; readonly token: string },
 ): Promise<VaultReply> {
   const headers = { 'content-type': 'application/json', 'x-vault-request': 'true', ...(token === '' ? {} : { 'x-vault-token': token }) };
-  const request = { method: 'POST', headers, body: JSON.stringify(body), signal: AbortSignal.timeout(TIMEOUT_MS) };
+  const request = { method: 'POST', headers, body: JSON.stringify(body), signal: deadlineAfter(TIMEOUT_MS) };
   let url = `${address.replace(/\/+$/, '')}/v1/${path}`;
   try {
     // A URL resolves these segments, which would send the token to another endpoint.

@@ -3,6 +3,7 @@ import { rootCertificates } from 'node:tls';
 import { parseResponse } from '../client/aws-client.ts';
 import type { HttpResponse } from '../client/http-request.ts';
 import { REMOTE_KEY, type RemoteConfig, SESSION_TOKEN } from '../config/remotes.ts';
+import { deadlineAfter } from '../runtime/deadline.ts';
 import { messageOf } from '../text/message-of.ts';
 import { isTransient, readProxy, requestThrough } from './proxy.ts';
 import { AccessError, type Credentials, readCa, readSecret } from './secrets.ts';
@@ -29,7 +30,7 @@ export async function assumeRole(remote: RemoteConfig, nowMs: number): Promise<S
       body: new URLSearchParams({ ...parameters, RoleArn: role, WebIdentityToken: token }).toString(),
       ca: readCa(remote) ?? rootCertificates.join('\n'),
       maximumBytes: MAX_BYTES,
-      signal: AbortSignal.timeout(TIMEOUT_MS),
+      signal: deadlineAfter(TIMEOUT_MS),
     });
     return readSession(response, nowMs);
   } catch (error) {

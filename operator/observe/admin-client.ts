@@ -4,6 +4,7 @@ import type { ConfigView, HealView, InfoView, SetsView, SlotView, SurveyView } f
 import { httpRequest } from '../../node/client/http-request.ts';
 import { joinEndpoint } from '../../node/config/check.ts';
 import type { NodeReport } from '../../node/layout/progress.ts';
+import { deadlineAfter } from '../../node/runtime/deadline.ts';
 import type { LoadSummary } from '../../node/text/load-summary.ts';
 import { messageOf } from '../../node/text/message-of.ts';
 import type { LayoutStatus, MemberStatus } from '../api/status.ts';
@@ -47,7 +48,7 @@ export async function fetchAnswers(asked: readonly (readonly [MemberStatus, Admi
 }
 
 export async function fetchAnswer(member: MemberStatus, given: AdminAccess): Promise<ObservedAnswer> {
-  const access = { ...given, deadline: AbortSignal.timeout(TIMEOUTS_PER_MEMBER * given.timeoutMs) };
+  const access = { ...given, deadline: deadlineAfter(TIMEOUTS_PER_MEMBER * given.timeoutMs) };
   const [info, config, view, report] = await Promise.all([
     fetchInfo(member, access),
     getJson(member, '/v1/config', access).catch(() => undefined),

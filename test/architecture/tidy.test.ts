@@ -30,10 +30,9 @@ test('environment, exit, clock, randomness and timers are used only in boundary 
   const edge =
     /^(test\/|helm\/release\/main\.ts|native\/[^/]+\.mjs|node\/(main\.ts|cli\/|config\/|runtime\/|console\/(app\/|build\.mjs)|engine\/clock\.ts)|operator\/(main\.ts|cli\/|local\/|kube\/|api\/crd\.ts))/;
   const inner = code.filter((path) => /\.(ts|mjs)$/.test(path) && !edge.test(path));
-  assert.deepEqual(
-    violations(inner, /\bprocess\.(env|exit)\b|\bDate\.now\(|\bMath\.random\(|\bset(Timeout|Interval)\(|\bnew Date\(\)/),
-    [],
-  );
+  assert.deepEqual(violations(inner, /\bprocess\.(env|exit)\b|\bMath\.random\(/), []);
+  assert.deepEqual(violations(inner, /\b(Date|performance)\.now\(|\bnew Date\(\)/), []);
+  assert.deepEqual(violations(inner, /\bset(Timeout|Interval)\(|\bAbortSignal\.timeout\(|'node:timers/), []);
 });
 
 test('only node/runtime/installation.ts finds files by its own place', () => {
