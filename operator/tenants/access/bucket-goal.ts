@@ -1,12 +1,12 @@
 /** The policy that a bucket is to have. While that of its spec is invalid, it is the previous one with each new Deny that is valid. Pure. */
 import { hasReason } from '../../../node/client/error-reasons.ts';
-import { documentOf, except, isAllow, statementsOf, uncovered } from '../../../node/policy/json-statements.ts';
+import { documentOf, except, isAllow, type JsonStatement, statementsOf, uncovered } from '../../../node/policy/json-statements.ts';
 import { bindPolicy, type Directory, principalsOf, storedStatementsOf } from '../../../node/policy/missing-principals.ts';
 import { parseName, replacePrincipals } from '../../../node/policy/principals.ts';
 import { withComplianceRule } from '../bucket/compliance-lock.ts';
 import { mayBeOfResource } from '../user/user-name.ts';
 import { onlyRevocations } from './only-revocations.ts';
-import type { Stored, WantedBucket } from './state.ts';
+import type { Refusals, Stored, WantedBucket } from './state.ts';
 
 /** Each takes a round of the pass. */
 const MAX_SINGLE_TRIES = 4;
@@ -35,48 +35,95 @@ export function directoryOf({ account, principals }: Stored, policy: string, tak
   };
 }
 
+/** A bucket with what the cluster has for it. */
+type Observed = {
+  readonly bucket: WantedBucket;
+  /** The stored document. */
+  readonly present: string;
+  /** Its statements, in the form in which they can be written again. */
+  readonly previous: readonly JsonStatement[];
+  readonly refusals: Refusals;
+  readonly directory: Directory;
+};
+
 export function bucketGoal(bucket: WantedBucket, stored: Stored, directory: Directory): BucketGoal {
-  const goal = wholeGoal(bucket, stored, directory);
   const present = stored.buckets.get(bucket.name)?.policy ?? '';
+  const refusals: Refusals = stored.refusals.get(`bucket/${bucket.name}`) ?? new Map();
+  const observed = { bucket, present, previous: storedStatementsOf(present, directory), refusals, directory };
+  const goal = wholeGoal(observed);
   if (bucket.onlyRevokes !== true || goal.document === present) return goal;
-  const previous = storedStatementsOf(present, directory);
-  const next = onlyRevocations(previous, statementsOf(goal.document));
-  const document = documentOf(next);
-  const isSame = except(next, previous).length === 0 && except(previous, next).length === 0;
-  const isRefused = stored.refusals.get(`bucket/${bucket.name}`)?.has(document) === true;
-  return { ...goal, document: isSame || isRefused ? present : document };
+  return { ...goal, document: revocationsTowards(goal.document, observed) };
 }
 
-function wholeGoal(bucket: WantedBucket, stored: Stored, directory: Directory): BucketGoal {
-  const { name, policy } = bucket;
-  const present = stored.buckets.get(name)?.policy ?? '';
-  const refusals = stored.refusals.get(`bucket/${name}`);
-  const withRule = (text: string): string => withComplianceRule(text, bucket);
-  const previous = storedStatementsOf(present, directory);
-  const unchanged = withRule(present) === present ? present : withRule(documentOf(previous));
-  // Nodes keep a deleted principal valid if the stored policy names it, but show only its ID. So they decide which ARNs these are.
-  const isGone = (principal: string): boolean => isMissing(principal, directory);
-  const hasDeleted = statementsOf(present).flatMap(principalsOf).some(isGone);
-  const find: Directory['find'] = (who, arn) => directory.find(who, arn) ?? (hasDeleted && who.kind !== 'id' ? 'present' : undefined);
-  const bound = policy === undefined ? { document: unchanged, expected: [] } : bindPolicy(policy, name, { ...directory, find });
-  const withoutNames = (text: string): string => text && replacePrincipals(text, (principal) => (isGone(principal) ? '' : principal));
-  const written = withRule(bound.document);
-  const document = hasDeleted && withoutNames(written) === withoutNames(present) ? present : written;
-  const refusal = document === present ? undefined : refusals?.get(document);
-  const problem = bound.problem ?? refusal?.message;
-  const deleted = hasDeleted && policy !== undefined ? statementsOf(written).flatMap(principalsOf).filter(isGone) : [];
-  if (problem === undefined) return { document, expected: [...new Set([...bound.expected, ...deleted])] };
+function revocationsTowards(goal: string, { present, previous, refusals }: Observed): string {
+  const next = onlyRevocations(previous, statementsOf(goal));
+  const document = documentOf(next);
+  const isSame = except(next, previous).length === 0 && except(previous, next).length === 0;
+  return isSame || refusals.has(document) ? present : document;
+}
 
-  if (hasReason(refusal, 'SetByAdministrator'))
-    return { document: present, expected: [], ...(policy !== undefined && { problem, isRestricted: true }) };
-  const valid = statementsOf(policy ?? '').flatMap((one) => (isAllow(one) ? [] : [bindPolicy(documentOf([one]), name, directory)]));
-  const denials = valid.flatMap((one) => statementsOf(one.document));
-  const added = uncovered(denials, previous);
+function wholeGoal(observed: Observed): BucketGoal {
+  const { bucket, present, refusals } = observed;
+  const { document, expected, problem: mistake } = goalOfSpec(observed);
+  const refusal = document === present ? undefined : refusals.get(document);
+  const problem = mistake ?? refusal?.message;
+  if (problem === undefined) return { document, expected };
+  if (!hasReason(refusal, 'SetByAdministrator')) return goalWhileRejected(problem, observed);
+  if (bucket.policy === undefined) return { document: present, expected: [] };
+  return { document: present, expected: [], problem, isRestricted: true };
+}
+
+/** The spec's policy with its principals bound. Its problem is one that validation finds. */
+function goalOfSpec(observed: Observed): BucketGoal {
+  const { bucket, present, directory } = observed;
+  const namesDeleted = missingPrincipalsIn(present, directory).length > 0;
+  const bound =
+    bucket.policy === undefined
+      ? { document: presentWithRule(observed), expected: [], problem: undefined }
+      : bindPolicy(bucket.policy, bucket.name, namesDeleted ? acceptingAnyArn(directory) : directory);
+  const written = withComplianceRule(bound.document, bucket);
+  if (!namesDeleted) return { document: written, expected: [...new Set(bound.expected)], problem: bound.problem };
+
+  const isStored = withoutMissing(written, directory) === withoutMissing(present, directory);
+  const deleted = bucket.policy === undefined ? [] : missingPrincipalsIn(written, directory);
+  return { document: isStored ? present : written, expected: [...new Set([...bound.expected, ...deleted])], problem: bound.problem };
+}
+
+/** The previous policy with each new Deny that is valid. */
+function goalWhileRejected(problem: string, observed: Observed): BucketGoal {
+  const { bucket, present, previous, refusals, directory } = observed;
+  const statements = statementsOf(bucket.policy ?? '');
+  const writtenDenials = statements.filter((statement) => !isAllow(statement));
+  const validDenials = writtenDenials.flatMap((denial) => statementsOf(bindPolicy(documentOf([denial]), bucket.name, directory).document));
+  const lacksDenial = statements.length === 0 || validDenials.length < writtenDenials.length;
+
+  const added = uncovered(validDenials, previous);
   // Nodes may reject one of them, which must not hold up the others.
-  const choices = added.length === 0 ? [] : [added, ...added.slice(0, MAX_SINGLE_TRIES).map((one) => [one])];
-  const documents = [...choices.map((more) => withRule(documentOf([...previous, ...more]))), unchanged];
-  const lacksDenial = statementsOf(policy ?? '').length === 0 || denials.length < valid.length;
-  return { document: documents.find((one) => refusals?.has(one) !== true) ?? present, expected: [], problem, lacksDenial };
+  const singles = added.slice(0, MAX_SINGLE_TRIES).map((denial) => [denial]);
+  const additions = added.length === 0 ? [] : [added, ...singles];
+  const extended = additions.map((denials) => withComplianceRule(documentOf([...previous, ...denials]), bucket));
+  const document = [...extended, presentWithRule(observed)].find((choice) => !refusals.has(choice)) ?? present;
+  return { document, expected: [], problem, lacksDenial };
+}
+
+/** The stored policy, changed only if it must gain or lose the rule about compliance mode. */
+function presentWithRule({ bucket, present, previous }: Observed): string {
+  return withComplianceRule(present, bucket) === present ? present : withComplianceRule(documentOf(previous), bucket);
+}
+
+/** Nodes keep a deleted principal valid if the stored policy names it, but show only its ID. So they decide which ARNs these are. */
+function acceptingAnyArn(directory: Directory): Directory {
+  return { ...directory, find: (name, principal) => directory.find(name, principal) ?? (name.kind === 'id' ? undefined : 'present') };
+}
+
+function missingPrincipalsIn(document: string, directory: Directory): readonly string[] {
+  const principals = statementsOf(document).flatMap(principalsOf);
+  return principals.filter((principal) => isMissing(principal, directory));
+}
+
+/** For comparisons: the spec has the ARN of a deleted principal, and the stored policy its ID. */
+function withoutMissing(document: string, directory: Directory): string {
+  return document && replacePrincipals(document, (principal) => (isMissing(principal, directory) ? '' : principal));
 }
 
 /** Whether it is the ARN or unique ID of a user or role who does not exist, and cannot be an OpenLakeUser's. */

@@ -14,8 +14,10 @@ import type { Holder, Identities, Step, Stored, StoredBucket, Wanted } from './s
 
 /** More than the longest chain of steps that wait for each other, with refusals in between. */
 const MAX_ROUNDS = 20;
-/** How long a pass may spend on failing requests. After the first, it skips the holders that have failed before. */
-const [RETRIES_MS, FAILURES_MS] = [10_000, 60_000];
+/** Once a pass has spent this long on failing requests, it skips the holders that have failed before. */
+const RETRIES_MS = 10_000;
+/** After this long, it skips all. */
+const FAILURES_MS = 60_000;
 
 export class Observations {
   identities: Identities | undefined;
@@ -47,52 +49,105 @@ export type Converged = { readonly plan: Plan; readonly stored: Stored; readonly
 
 /** Applies the steps that `isMeant` selects. Throws if the users cannot be read, or no node responds. */
 export async function converge(pass: Convergence, isMeant: (step: Step) => boolean = () => true): Promise<Converged> {
-  const { storage, seen, failures, nowMs } = pass;
-  const fresh = new Set<Identities | string>();
-  let failingMs = 0;
-  const attempt = async (holder: Holder, work: () => Promise<unknown>): Promise<void> => {
-    const startedMs = nowMs();
-    if (failingMs > (seen.failedAtMs.has(holder) ? RETRIES_MS : FAILURES_MS)) {
-      failures.set(holder, new AwsError({ status: 503, code: 'SlowDown', message: 'postponed, because many other requests have failed' }));
-      return;
-    }
-    try {
-      await work();
-      seen.failedAtMs.delete(holder);
-    } catch (error) {
-      if (error instanceof NoAnswer) throw error;
-      failures.set(holder, error);
-      seen.failedAtMs.set(holder, startedMs);
-      failingMs += nowMs() - startedMs;
-    }
-  };
+  const run: Run = { pass, freshIdentities: new Set(), freshBuckets: new Set(), failingMs: 0 };
   for (let round = 0; ; round += 1) {
-    if (seen.identities === undefined) fresh.add((seen.identities = await readIdentities(storage, pass.accessKey)));
-    const { identities } = seen;
-    const wanted = await pass.want(identities);
-    for (const { name } of wanted.buckets)
-      if (!seen.buckets.has(name) && !failures.has(`bucket/${name}`)) {
-        fresh.add(name);
-        await attempt(`bucket/${name}`, async () => seen.buckets.set(name, await readBucket(storage, name)));
-      }
-    const stored = { ...identities, buckets: new Map(seen.buckets), refusals: seen.refusals, failures };
+    const observed = await observe(run);
+    const { wanted, stored } = observed;
     const plan = planAccess(wanted, stored);
     const steps = plan.steps.filter(isMeant);
     if (steps.length === 0 || round === MAX_ROUNDS) return { plan, stored, done: pass.done };
 
-    // Moving a bucket changes its namespace, and then revokes the grants. A write can land after that, so its buckets are read afterwards too.
-    const holders = new Set(steps.filter((step) => 'document' in step).map(({ holder }) => holder));
-    const ofUsers = wanted.users.filter(({ name }) => holders.has(`user/${name}`)).flatMap(({ buckets }) => buckets);
-    const involved = [...wanted.buckets.filter(({ name }) => holders.has(`bucket/${name}`)), ...ofUsers].map(({ name }) => name);
-    const stale = involved.filter((name) => !fresh.has(name) && seen.buckets.has(name));
-    const isCurrent = stale.length === 0 && fresh.has(identities);
-    for (const name of isCurrent ? involved : stale) seen.buckets.delete(name);
-    if (!fresh.has(identities) || (isCurrent && steps.some(({ kind }) => kind !== 'bucketPolicy'))) seen.identities = undefined;
-    const rankOf = ({ holder }: Step): number => seen.failedAtMs.get(holder) ?? 0;
-    for (const step of isCurrent ? steps.toSorted((left, right) => rankOf(left) - rankOf(right)) : []) {
-      const client = step.kind === 'bucketPolicy' ? pass.clientOf(step.name, stored.buckets.get(step.name)?.namespace) : storage;
-      await attempt(step.holder, () => applyOrRefuse(client, step, pass));
-    }
+    const involved = bucketsBehind(steps, wanted);
+    const wasStale = forgetStale(run, observed, involved);
+    if (wasStale) continue;
+    forgetAffected(pass.seen, steps, involved);
+    await applySteps(run, steps, stored);
+  }
+}
+
+/** One call of `converge`. What it has read itself is fresh. */
+type Run = {
+  readonly pass: Convergence;
+  readonly freshIdentities: Set<Identities>;
+  readonly freshBuckets: Set<string>;
+  /** The time that failing requests have taken. */
+  failingMs: number;
+};
+
+type Observed = { readonly identities: Identities; readonly wanted: Wanted; readonly stored: Stored };
+
+/** Reads what earlier rounds and passes have not left. */
+async function observe(run: Run): Promise<Observed> {
+  const { storage, accessKey, seen, failures, want } = run.pass;
+  if (seen.identities === undefined) {
+    seen.identities = await readIdentities(storage, accessKey);
+    run.freshIdentities.add(seen.identities);
+  }
+  const { identities } = seen;
+  const wanted = await want(identities);
+  for (const { name } of wanted.buckets) {
+    if (seen.buckets.has(name) || failures.has(`bucket/${name}`)) continue;
+    run.freshBuckets.add(name);
+    await attempt(run, `bucket/${name}`, async () => seen.buckets.set(name, await readBucket(storage, name)));
+  }
+  const stored = { ...identities, buckets: new Map(seen.buckets), refusals: seen.refusals, failures };
+  return { identities, wanted, stored };
+}
+
+/** The buckets whose policies these steps write, or to which the policies that they write grant access. */
+function bucketsBehind(steps: readonly Step[], wanted: Wanted): readonly string[] {
+  const holders = new Set(steps.filter((step) => 'document' in step).map(({ holder }) => holder));
+  const written = wanted.buckets.filter(({ name }) => holders.has(`bucket/${name}`));
+  const granted = wanted.users.filter(({ name }) => holders.has(`user/${name}`)).flatMap(({ buckets }) => buckets);
+  return [...written, ...granted].map(({ name }) => name);
+}
+
+/** Forgets what the plan took from an earlier pass, so that the next round reads it. Returns whether there was any. */
+function forgetStale(
+  { pass: { seen }, freshIdentities, freshBuckets }: Run,
+  { identities }: Observed,
+  involved: readonly string[],
+): boolean {
+  const staleBuckets = involved.filter((name) => !freshBuckets.has(name) && seen.buckets.has(name));
+  for (const name of staleBuckets) seen.buckets.delete(name);
+  const hasStaleUsers = !freshIdentities.has(identities);
+  if (hasStaleUsers) seen.identities = undefined;
+  return hasStaleUsers || staleBuckets.length > 0;
+}
+
+/** Moving a bucket changes its namespace, and then revokes the grants. A write can land after that, so its buckets are read afterwards too. */
+function forgetAffected(seen: Observations, steps: readonly Step[], involved: readonly string[]): void {
+  for (const name of involved) seen.buckets.delete(name);
+  if (steps.some(({ kind }) => kind !== 'bucketPolicy')) seen.identities = undefined;
+}
+
+/** Holders that have failed come last, so that they cannot use up the time of the others. */
+async function applySteps(run: Run, steps: readonly Step[], stored: Stored): Promise<void> {
+  const { pass } = run;
+  const failedAtMs = ({ holder }: Step): number => pass.seen.failedAtMs.get(holder) ?? 0;
+  for (const step of steps.toSorted((left, right) => failedAtMs(left) - failedAtMs(right))) {
+    const client = step.kind === 'bucketPolicy' ? pass.clientOf(step.name, stored.buckets.get(step.name)?.namespace) : pass.storage;
+    await attempt(run, step.holder, () => applyOrRefuse(client, step, pass));
+  }
+}
+
+/** Records a failure for the holder instead of throwing it, unless no node responds. */
+async function attempt(run: Run, holder: Holder, work: () => Promise<unknown>): Promise<void> {
+  const { seen, failures, nowMs } = run.pass;
+  const startedMs = nowMs();
+  const budgetMs = seen.failedAtMs.has(holder) ? RETRIES_MS : FAILURES_MS;
+  if (run.failingMs > budgetMs) {
+    failures.set(holder, new AwsError({ status: 503, code: 'SlowDown', message: 'postponed, because many other requests have failed' }));
+    return;
+  }
+  try {
+    await work();
+    seen.failedAtMs.delete(holder);
+  } catch (error) {
+    if (error instanceof NoAnswer) throw error;
+    failures.set(holder, error);
+    seen.failedAtMs.set(holder, startedMs);
+    run.failingMs += nowMs() - startedMs;
   }
 }
 
@@ -104,13 +159,21 @@ async function applyOrRefuse(storage: StorageClient, step: Step, { seen, done }:
     if (step.kind === 'createUser')
       for (const [name, { policy }] of seen.buckets) if (policy.includes(step.name)) seen.buckets.delete(name);
   } catch (error) {
-    const isRefusal = error instanceof AwsError && (error.status < 500 || error.status === 501) && !TRANSIENT.includes(error.code);
-    if (!isRefusal || !('document' in step) || (step.kind === 'userPolicy' && step.document === '')) throw error;
-    seen.refusals.set(step.holder, (seen.refusals.get(step.holder) ?? new Map<string, AwsError>()).set(step.document, error));
+    if (!isRefusal(error) || !('document' in step)) throw error;
+    // The empty document stands for the deletion of any of the user's policies.
+    if (step.kind === 'userPolicy' && step.document === '') throw error;
+    const refusals = seen.refusals.get(step.holder) ?? new Map<string, AwsError>();
+    refusals.set(step.document, error);
+    seen.refusals.set(step.holder, refusals);
   }
 }
 
 const TRANSIENT = ['NoSuchBucket', 'OperationAborted', 'ConcurrentModification'];
+
+/** Whether nodes would reject the same request again. */
+function isRefusal(error: unknown): error is AwsError {
+  return error instanceof AwsError && (error.status < 500 || error.status === 501) && !TRANSIENT.includes(error.code);
+}
 
 async function readBucket(storage: StorageClient, name: string): Promise<StoredBucket> {
   const namespace = (await findOwner(storage, name))?.namespace;

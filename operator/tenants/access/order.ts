@@ -17,17 +17,7 @@ import {
   uncovered,
 } from '../../../node/policy/json-statements.ts';
 import { mayConcern } from '../../../node/policy/missing-principals.ts';
-import type { Holder } from './state.ts';
-
-export type ChangingPolicy = {
-  readonly holder: Holder;
-  readonly name: string;
-  /** Undefined for the policy of a bucket. */
-  readonly userArn: string | undefined;
-  readonly stored: readonly JsonStatement[];
-  readonly goal: readonly JsonStatement[];
-  readonly hasFailed: boolean;
-};
+import type { ChangingPolicy } from './state.ts';
 
 const STAGES = ['addDeny', 'addBucketAllow', 'addUserAllow', 'removeAllow', 'removeDeny'] as const;
 
@@ -48,31 +38,39 @@ export function orderChanges(policies: readonly ChangingPolicy[]): readonly Chan
   const all = policies.flatMap(changesOf);
   let ordered: readonly Change[] = [];
   for (const stage of STAGES) {
-    const earlier = ordered;
-    const byHolder = Map.groupBy(earlier, ({ policy }) => policy.holder);
-    const byBucket = Map.groupBy(earlier, ({ bucket }) => bucket);
-    const decided = all
-      .filter((change) => change.stage === stage)
-      .map((change) => {
-        const { policy, bucket } = change;
-        const near = bucket === undefined ? earlier : [byBucket.get(bucket) ?? [], byBucket.get(undefined) ?? []].flat();
-        const others = near.filter((other) => (other.policy.userArn === undefined) !== (policy.userArn === undefined));
-        const awaited = [...(byHolder.get(policy.holder) ?? []), ...others].filter((other) => mustPrecede(other, change));
-        return { ...change, waits: awaited.length > 0, isStuck: change.isStuck || awaited.some(({ isStuck }) => isStuck) };
-      });
-    // Nodes may reject one of a bucket's new Allow statements, and then none must be in effect.
-    const waiting = new Map(
-      decided.filter(({ waits }) => waits && stage === 'addBucketAllow').map(({ policy, isStuck }) => [policy, isStuck]),
-    );
-    ordered = [
-      ...earlier,
-      ...decided.map((one) =>
-        waiting.has(one.policy) ? { ...one, waits: true, isStuck: one.isStuck || waiting.get(one.policy) === true } : one,
-      ),
-    ];
+    const ofStage = all.filter((change) => change.stage === stage);
+    const decided = placeBehind(ordered, ofStage);
+    ordered = [...ordered, ...(stage === 'addBucketAllow' ? waitTogether(decided) : decided)];
   }
   return ordered;
 }
+
+/** Says for each change of a stage whether it waits for one of the earlier stages. */
+function placeBehind(earlier: readonly Change[], changes: readonly Change[]): readonly Change[] {
+  // The indexes keep a cluster with thousands of changes from comparing all pairs.
+  const byHolder = Map.groupBy(earlier, ({ policy }) => policy.holder);
+  const byBucket = Map.groupBy(earlier, ({ bucket }) => bucket);
+  const acrossBuckets = byBucket.get(undefined) ?? [];
+  return changes.map((change) => {
+    const ofSameHolder = byHolder.get(change.policy.holder) ?? [];
+    const nearby = change.bucket === undefined ? earlier : [...(byBucket.get(change.bucket) ?? []), ...acrossBuckets];
+    // A request is decided by one user and one bucket, so the policies of two users, or of two buckets, never meet.
+    const ofOtherKind = nearby.filter((other) => isOfBucket(other) !== isOfBucket(change));
+    const awaited = [...ofSameHolder, ...ofOtherKind].filter((other) => mustPrecede(other, change));
+    return { ...change, waits: awaited.length > 0, isStuck: change.isStuck || awaited.some(({ isStuck }) => isStuck) };
+  });
+}
+
+/** Nodes may reject one of a bucket's new Allow statements, and then none must be in effect. */
+function waitTogether(changes: readonly Change[]): readonly Change[] {
+  const waitingByPolicy = new Map(changes.filter(({ waits }) => waits).map((change) => [change.policy, change]));
+  return changes.map((change) => {
+    const waiting = waitingByPolicy.get(change.policy);
+    return waiting === undefined ? change : { ...change, waits: true, isStuck: change.isStuck || waiting.isStuck };
+  });
+}
+
+const isOfBucket = ({ policy }: Change): boolean => policy.userArn === undefined;
 
 function mustPrecede(earlier: Change, later: Change): boolean {
   if (!mayOverlap(earlier.scope, later.scope)) return false;
@@ -80,10 +78,10 @@ function mustPrecede(earlier: Change, later: Change): boolean {
   if (earlier.policy === later.policy && !earlier.waits) return false;
   if (later.stage === 'removeAllow' && earlier.stage === 'addDeny') return false;
   if (earlier.policy.holder === later.policy.holder) return true;
-  if (earlier.policy.userArn === undefined && earlier.stage !== 'removeAllow' && later.stage !== 'removeAllow') return true;
+  if (isOfBucket(earlier) && earlier.stage !== 'removeAllow' && later.stage !== 'removeAllow') return true;
   // A revocation does not wait for the failure of another resource to end.
   if (later.stage === 'removeAllow' && earlier.isStuck) return false;
-  const [ofBucket, ofUser] = later.policy.userArn === undefined ? [later, earlier] : [earlier, later];
+  const [ofBucket, ofUser] = isOfBucket(later) ? [later, earlier] : [earlier, later];
   return mayConcern(ofBucket.statement, ofUser.policy.userArn ?? '');
 }
 
@@ -94,10 +92,8 @@ function changesOf(policy: ChangingPolicy): readonly Change[] {
     const scope = scopeOf(userArn === undefined ? { Resource: bucketArns(name) } : statement);
     return { policy, statement, scope, bucket: bucketOf(scope), stage, waits: false, isStuck: hasFailed };
   };
-  return [
-    ...uncovered(goal, stored).map((one) =>
-      change(one, isAllow(one) ? (userArn === undefined ? 'addBucketAllow' : 'addUserAllow') : 'addDeny'),
-    ),
-    ...except(stored, goal).map((one) => change(one, isAllow(one) ? 'removeAllow' : 'removeDeny')),
-  ];
+  const addAllow = userArn === undefined ? 'addBucketAllow' : 'addUserAllow';
+  const additions = uncovered(goal, stored).map((statement) => change(statement, isAllow(statement) ? addAllow : 'addDeny'));
+  const removals = except(stored, goal).map((statement) => change(statement, isAllow(statement) ? 'removeAllow' : 'removeDeny'));
+  return [...additions, ...removals];
 }

@@ -1,5 +1,6 @@
 /** What the plan of a cluster's access is made from, and the steps that it consists of. */
 import type { AwsError } from '../../../node/client/aws-client.ts';
+import type { JsonStatement } from '../../../node/policy/json-statements.ts';
 import type { RateLimits } from '../../../node/text/rate-limit.ts';
 import type { BucketAccess } from '../user/access-policy.ts';
 
@@ -55,13 +56,35 @@ export type StoredBucket = { readonly namespace: string | undefined; readonly po
 /** The holder of a policy. */
 export type Holder = `${'bucket' | 'user'}/${string}`;
 
+/** The errors with which nodes have rejected documents, by document. */
+export type Refusals = ReadonlyMap<string, AwsError>;
+
 export type Stored = Identities & {
   /** A bucket that could not be read is missing. */
   readonly buckets: ReadonlyMap<string, StoredBucket>;
   /** The documents that nodes have rejected, for reasons that validation cannot see, such as Block Public Access. */
-  readonly refusals: ReadonlyMap<Holder, ReadonlyMap<string, AwsError>>;
+  readonly refusals: ReadonlyMap<Holder, Refusals>;
   /** The errors of this pass. These holders get no more steps in it. */
   readonly failures: ReadonlyMap<Holder, unknown>;
+};
+
+/** A policy whose stored document is not its goal. */
+export type ChangingPolicy = {
+  readonly holder: Holder;
+  /** Of the bucket or user. */
+  readonly name: string;
+  /** Empty for the policy of a bucket. */
+  readonly policyName: string;
+  /** Undefined for the policy of a bucket. */
+  readonly userArn: string | undefined;
+  /** The stored document, and its statements. */
+  readonly present: string;
+  readonly stored: readonly JsonStatement[];
+  /** The document that it is to have, and its statements. */
+  readonly document: string;
+  readonly goal: readonly JsonStatement[];
+  /** Whether a step of its holder has failed in this pass. */
+  readonly hasFailed: boolean;
 };
 
 export type Step = { readonly holder: Holder; readonly name: string; readonly phase: 'revoke' | 'deny' | 'allow' } & (

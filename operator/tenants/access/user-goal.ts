@@ -5,120 +5,140 @@
  * both the cluster and the spec grant.
  */
 import { BUCKETS_POLICY, bucketArns, LOCKOUT_POLICY, RESOURCE_POLICY_PREFIX } from '../../../node/names/namespace-protocol.ts';
-import { compactBytes } from '../../../node/policy/json.ts';
 import * as json from '../../../node/policy/json-statements.ts';
-import { problemOf } from '../../../node/policy/missing-principals.ts';
-import { readUserPolicy } from '../../../node/policy/user-policy.ts';
-import { accessPolicy } from '../user/access-policy.ts';
-import { describeAllows, isMark, keptAllows } from './kept-allows.ts';
-import type { Stored, WantedUser } from './state.ts';
+import type { Freeze } from './freeze.ts';
+import { describeAllows, isGrant } from './kept-allows.ts';
+import { type PolicyGoal, policyGoal, type UserPolicies } from './policy-goal.ts';
+import type { Refusals, Stored, WantedUser } from './state.ts';
+import { isValidStatement, type WantedPolicy, wantedPolicies } from './wanted-policies.ts';
 
 /** Release 0.4.0 denied a whole bucket in it while that bucket's policy was rejected. */
 const WITHHELD_POLICY = `${RESOURCE_POLICY_PREFIX}withheld-buckets`;
-const OWN_POLICY_PREFIX = `${RESOURCE_POLICY_PREFIX}policy-`;
-/** That of node/iam/operations/inline-policies.ts. */
-const MAX_BYTES = 20_480;
-const ONLY_AT_HOME = 'expected none, because they are allowed only in the namespace of the cluster';
 
 export type UserGoal = {
   /** By policy name, for all that are stored or wanted, apart from the lockout. */
   readonly documents: ReadonlyMap<string, string>;
   readonly problems: readonly string[];
   /** The Allows that stay in effect in place of the rejected `spec.policies`. */
-  readonly kept?: readonly { readonly policy: string; readonly statement: string }[];
+  readonly kept?: readonly KeptAllow[];
   /** The frozen buckets on which the user lacks something. */
   readonly held: readonly string[];
 };
 
-/** `frozen`: the buckets to which no grant may grow. `undenied`: those of them whose policy may lack a Deny. */
-type Context = { readonly stored: Stored; readonly home: string } & Readonly<Record<'frozen' | 'undenied', readonly string[]>>;
-type Statements = readonly json.JsonStatement[];
+type KeptAllow = { readonly policy: string; readonly statement: string };
 
-export function userGoal(user: WantedUser, { stored, home, frozen, undenied }: Context): UserGoal {
-  const present = new Map([...(stored.users.get(user.name)?.policies ?? [])].filter(([name]) => name !== LOCKOUT_POLICY));
-  const refusals = stored.refusals.get(`user/${user.name}`);
-  const isHome = user.namespace === home;
-  // The status of a bucket is not trusted: the cluster must confirm that the namespace owns it.
-  const owned = user.buckets.filter(({ name }) => (stored.buckets.get(name) ?? user).namespace === user.namespace);
-  const wanted = [
-    { name: BUCKETS_POLICY, field: 'spec.buckets', text: accessPolicy(owned), problem: undefined },
-    ...user.policies.map((text, index) => ({
-      name: `${OWN_POLICY_PREFIX}${index}`,
-      field: `spec.policies[${index}]`,
-      text,
-      problem: isHome ? (checkPolicy(text) ?? refusals?.get(text)?.message) : ONLY_AT_HOME,
-    })),
-  ];
-  const invalid = wanted.filter(({ problem }) => problem !== undefined);
-  const texts = new Map([...present.keys()].map((name) => [name, '']));
-  for (const { name, text } of wanted) texts.set(name, text);
-  if (invalid.length === 0 && [...texts].every(([name, text]) => text === (present.get(name) ?? '')))
-    return { documents: texts, problems: [], held: [] };
+export type GoalContext = {
+  readonly stored: Stored;
+  readonly home: string;
+  /** The buckets to which no grant may grow. */
+  readonly frozen: readonly string[];
+  /** Those of them whose policy may lack a Deny. */
+  readonly undenied: readonly string[];
+};
 
-  const before = [...present.values()].flatMap(json.userStatementsOf);
-  const allowed = before.filter((one) => json.isAllow(one) && !isMark(one));
-  // Until the Deny that a policy may be meant to have is in effect, any new Allow could exceed the spec.
-  const isMissing = (one: json.JsonStatement): boolean => !json.isAllow(one) && (!isValid(one) || json.uncovered([one], before).length > 0);
-  const written = invalid.flatMap(({ text }) => (text === '' ? [] : [json.userStatementsOf(text)]));
-  const lacksDenial = written.some((statements) => statements.length === 0 || statements.some(isMissing));
-  // Without the Deny that it stands in for, the end of that lockout could let in a user who never had access.
-  const withheld = json.statementsOf(present.get(WITHHELD_POLICY) ?? '').flatMap((one) => json.valuesOf(one['Resource']));
-  const held = new Set(undenied.filter((name) => bucketArns(name).some((arn) => withheld.includes(arn))));
-  const lockout = json.documentOf([...held].map((name) => ({ Effect: 'Deny', Action: 's3:*', Resource: bucketArns(name) })));
-  const frozenIn = (statement: json.JsonStatement): readonly string[] =>
-    frozen.filter((name) => {
-      const whole = { ...statement, Resource: bucketArns(name) };
-      // Another namespace must not hold up what a statement says about other buckets.
-      const isTrusted = (stored.buckets.get(name) ?? user).namespace === user.namespace;
-      return isTrusted ? json.mayOverlap(json.scopeOf(statement), json.scopeOf(whole)) : json.covers(whole, statement);
-    });
-  const limit = (statement: json.JsonStatement, isFrozen: boolean): Statements => {
-    if (!json.isAllow(statement)) return [statement];
-    const buckets = frozenIn(statement);
-    if ((!isFrozen && buckets.length === 0) || allowed.some((one) => json.covers(one, statement))) return [statement];
-    for (const name of buckets) held.add(name);
-    const elsewhere = isFrozen ? [] : json.withoutResources(statement, buckets.flatMap(bucketArns));
-    return [...elsewhere, ...allowed.flatMap((one) => json.intersect(one, statement))];
+/** By policy name. */
+type Goals = ReadonlyMap<string, PolicyGoal>;
+
+export function userGoal(user: WantedUser, context: GoalContext): UserGoal {
+  const wanted = wantedPolicies(user, context);
+  const policies = pairWithStored(user, wanted, context);
+  if (isAsWanted(policies)) return { documents: policies.written, problems: [], held: [] };
+
+  const withheld = stillWithheld(policies, context.undenied);
+  const freeze = freezeOf(user, policies, context);
+  const first = goalsUnder(freeze, policies, withheld);
+  const refusals: Refusals = context.stored.refusals.get(`user/${user.name}`) ?? new Map();
+  const refused = findRefused(wanted, first, refusals);
+  const frozen = goalsUnder({ ...freeze, isTotal: true }, policies, withheld);
+  const goals = avoidRefusals({ first, frozen, freezesAll: refused.length > 0 }, policies, refusals);
+
+  const rejected = [...policies.invalid, ...refused];
+  const heldByGoals = [...first.values(), ...goals.values()].flatMap(({ held }) => held);
+  return {
+    documents: new Map([...goals].map(([name, { document }]) => [name, document])),
+    problems: rejected.map(({ field, problem }) => `${field}: ${problem}`),
+    kept: listKept(rejected, goals),
+    held: [...new Set([...withheld, ...heldByGoals])],
   };
-  const valid = wanted.flatMap(({ text, problem }) => (problem === undefined ? json.userStatementsOf(text) : []));
-  const storedOwn = [...present].flatMap(([name, text]) => (name.startsWith(OWN_POLICY_PREFIX) ? [{ name, text }] : []));
-  const goalOf = (name: string, isFrozen: boolean): string => {
-    if (name === WITHHELD_POLICY) return lockout;
-    const text = texts.get(name) ?? '';
-    const [statements, previous] = [json.userStatementsOf(text), json.userStatementsOf(present.get(name) ?? '')];
-    const isInvalid = invalid.some((one) => one.name === name);
-    const keepsDenials = isFrozen || (isHome && invalid.length > 0);
-    const denials = previous.filter((one) => !json.isAllow(one) && (keepsDenials || frozenIn(one).length > 0));
-    // Of an invalid policy, a valid Deny applies, and a valid Allow as far as the user has it already.
-    const usable = isInvalid ? statements.filter((one) => isValid(one) && (isHome || !json.isAllow(one))) : statements;
-    const kept = isInvalid && isHome ? keptAllows({ name, text }, { invalid, stored: storedOwn, valid }) : [];
-    const goal = [...kept, ...usable.flatMap((one) => limit(one, isFrozen || isInvalid)), ...json.except(denials, valid)];
-    return !isInvalid && goal.length === statements.length && json.except(goal, statements).length === 0 ? text : json.documentOf(goal);
-  };
-  const isFrozen = lacksDenial || user.standing !== 'active';
-  const first = new Map([...texts.keys()].map((name) => [name, goalOf(name, isFrozen)]));
-  const refused = wanted.flatMap(({ name, field, problem }) => {
-    const refusal = problem === undefined ? refusals?.get(first.get(name) ?? '') : undefined;
-    return refusal === undefined ? [] : [{ name, field, problem: refusal.message }];
-  });
-  const documents = [...first].map(([name, document]) => {
-    if (refusals?.has(document) !== true) return [name, refused.length > 0 ? goalOf(name, true) : document] as const;
-    // The previous grants cannot simply stay: another namespace may own their buckets by now.
-    const last = name === BUCKETS_POLICY ? '' : (present.get(name) ?? '');
-    return [name, refusals.has(goalOf(name, true)) ? last : goalOf(name, true)] as const;
-  });
-  const [goals, rejected] = [new Map(documents), [...invalid, ...refused]];
-  const problems = rejected.map(({ field, problem }) => `${field}: ${problem}`);
-  const kept = rejected
-    .filter(({ name }) => name !== BUCKETS_POLICY)
-    .flatMap(({ name, field }) => describeAllows(goals.get(name) ?? '').map((statement) => ({ policy: field, statement })));
-  return { documents: goals, problems, kept, held: [...held] };
 }
 
-const isValid = (one: json.JsonStatement): boolean => checkPolicy(json.documentOf([one])) === undefined;
+function pairWithStored(user: WantedUser, wanted: readonly WantedPolicy[], { stored, home }: GoalContext): UserPolicies {
+  const present = new Map(stored.users.get(user.name)?.policies);
+  present.delete(LOCKOUT_POLICY);
+  const written = new Map([...present.keys()].map((name) => [name, '']));
+  for (const { name, text } of wanted) written.set(name, text);
+  const valid = wanted.filter(({ problem }) => problem === undefined);
+  return {
+    isHome: user.namespace === home,
+    present,
+    written,
+    invalid: wanted.filter(({ problem }) => problem !== undefined),
+    validStatements: valid.flatMap(({ text }) => json.userStatementsOf(text)),
+  };
+}
 
-function checkPolicy(text: string): string | undefined {
-  if (compactBytes(text) > MAX_BYTES) return `LimitExceeded: Maximum policy size of ${MAX_BYTES} bytes exceeded`;
-  const problem = text === '' ? undefined : problemOf(() => readUserPolicy(text));
-  return problem && `MalformedPolicyDocument: ${problem}`;
+function isAsWanted({ present, written, invalid }: UserPolicies): boolean {
+  return invalid.length === 0 && [...written].every(([name, text]) => text === (present.get(name) ?? ''));
+}
+
+/** The buckets that stay denied. Without the Deny that this stands in for, its end could let in a user who never had access. */
+function stillWithheld({ present }: UserPolicies, undenied: readonly string[]): readonly string[] {
+  const denials = json.statementsOf(present.get(WITHHELD_POLICY) ?? '');
+  const deniedArns = denials.flatMap((denial) => json.valuesOf(denial['Resource']));
+  return undenied.filter((name) => bucketArns(name).some((arn) => deniedArns.includes(arn)));
+}
+
+function freezeOf(user: WantedUser, { present, invalid }: UserPolicies, { stored, frozen }: GoalContext): Freeze {
+  const presentStatements = [...present.values()].flatMap(json.userStatementsOf);
+  // Until the Deny that a policy may be meant to have is in effect, any new Allow could exceed the spec.
+  const lacksDenial = invalid.some(({ text }) => mayMeanNewDenial(text, presentStatements));
+  const isTotal = lacksDenial || user.standing !== 'active';
+  return { user, stored, frozenBuckets: frozen, isTotal, presentAllows: presentStatements.filter(isGrant) };
+}
+
+function mayMeanNewDenial(invalidText: string, presentStatements: readonly json.JsonStatement[]): boolean {
+  if (invalidText === '') return false;
+  const statements = json.userStatementsOf(invalidText);
+  const isUnreadable = statements.length === 0;
+  const denials = statements.filter((statement) => !json.isAllow(statement));
+  return isUnreadable || !denials.every(isValidStatement) || json.uncovered(denials, presentStatements).length > 0;
+}
+
+function goalsUnder(freeze: Freeze, policies: UserPolicies, withheld: readonly string[]): Goals {
+  const denials = withheld.map((name) => ({ Effect: 'Deny', Action: 's3:*', Resource: bucketArns(name) }));
+  const goals = new Map<string, PolicyGoal>();
+  for (const name of policies.written.keys())
+    goals.set(name, name === WITHHELD_POLICY ? { document: json.documentOf(denials), held: [] } : policyGoal(name, policies, freeze));
+  return goals;
+}
+
+/** The valid policies whose goal nodes have rejected, with that as their problem. */
+function findRefused(wanted: readonly WantedPolicy[], goals: Goals, refusals: Refusals): readonly WantedPolicy[] {
+  return wanted.flatMap((policy) => {
+    const refusal = refusals.get(goals.get(policy.name)?.document ?? '');
+    return policy.problem === undefined && refusal !== undefined ? [{ ...policy, problem: refusal.message }] : [];
+  });
+}
+
+/** `frozen`: the goals by which no grant grows. `freezesAll`: a rejected policy may have a Deny that limits the others. */
+type Choices = { readonly first: Goals; readonly frozen: Goals; readonly freezesAll: boolean };
+
+/** For each policy, the first choice that nodes have not rejected. The last resort is the stored document. */
+function avoidRefusals({ first, frozen, freezesAll }: Choices, { present }: UserPolicies, refusals: Refusals): Goals {
+  const goals = new Map<string, PolicyGoal>();
+  for (const [name, firstGoal] of first) {
+    const frozenGoal = frozen.get(name) ?? firstGoal;
+    // The previous grants cannot simply stay: another namespace may own their buckets by now.
+    const lastResort = name === BUCKETS_POLICY ? '' : (present.get(name) ?? '');
+    if (!refusals.has(firstGoal.document)) goals.set(name, freezesAll ? frozenGoal : firstGoal);
+    else if (!refusals.has(frozenGoal.document)) goals.set(name, frozenGoal);
+    else goals.set(name, { ...frozenGoal, document: lastResort });
+  }
+  return goals;
+}
+
+function listKept(rejected: readonly WantedPolicy[], goals: Goals): readonly KeptAllow[] {
+  return rejected
+    .filter(({ name }) => name !== BUCKETS_POLICY)
+    .flatMap(({ name, field }) => describeAllows(goals.get(name)?.document ?? '').map((statement) => ({ policy: field, statement })));
 }

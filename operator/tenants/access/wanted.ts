@@ -1,4 +1,5 @@
 /** The access that the resources of a cluster ask for, and the users who have no resource. */
+import type { KubernetesObject } from '@kubernetes/client-node';
 import { LOCKOUT_POLICY } from '../../../node/names/namespace-protocol.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import { within } from '../../api/unknown-fields.ts';
@@ -80,10 +81,16 @@ export async function findOrphans({ users }: Identities, from: ClusterPass): Pro
   for (const [namespace, inside] of Map.groupBy(suspects, (user) => user.namespace)) {
     // The cache may lag, or lack the namespace, so the API server decides.
     const listed = await listObjects(from.client, resources.users, { namespace }).catch((error: unknown) => from.onError(namespace, error));
-    const live = listed?.map((raw) => readMember('user', raw)).filter((user) => user.clusterKey === from.clusterKey && !user.isDeleted);
-    const present = new Set(live?.map(({ storedName }) => storedName) ?? inside.map(({ name }) => name));
+    // If it does not answer, nobody is taken for an orphan.
+    const present = new Set(listed === undefined ? inside.map(({ name }) => name) : storedNamesOf(listed, from.clusterKey));
     const standing = present.size > 0 && (await from.isClosed(namespace)) ? 'closed' : 'unknown';
     found.push(...inside.map((user) => ({ ...user, standing: present.has(user.name) ? standing : 'orphan' }) as const));
   }
   return found;
+}
+
+/** Those of the OpenLakeUsers that belong to the cluster and are not being deleted. */
+function storedNamesOf(listed: readonly KubernetesObject[], clusterKey: string): readonly string[] {
+  const users = listed.map((raw) => readMember('user', raw));
+  return users.filter((user) => user.clusterKey === clusterKey && !user.isDeleted).map(({ storedName }) => storedName);
 }
