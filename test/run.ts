@@ -15,7 +15,7 @@ import { type Job, type Result, withoutRun } from './runner/job.ts';
 import { INSTALL_STAGE, runPhases } from './runner/phases.ts';
 import { followReleaseGate, unfinishedGate } from './runner/release-gate.ts';
 import { failureLogs, isSuccess, repeatCommand, resultLine, summary } from './runner/report.ts';
-import { LAST_START_MINUTES, mayStartShare, openRotation } from './runner/rotation.ts';
+import { describeLeftShares, mayStartShare, openRotation } from './runner/rotation.ts';
 import { isSuiteName, selectJobs } from './runner/selection.ts';
 import { findShare, SHARES, sharesWithTests } from './shares.ts';
 import { allJobs } from './stages.ts';
@@ -204,8 +204,7 @@ if (!hasPassed) lines.push(`Repeat the run: ${command()}`);
 if (failed.length > 0 && failed.length < allSelected.length) lines.push(`Repeat the failed jobs: ${repeatCommand(failed, { seed })}`);
 lines.push(...gate.summary());
 if (previous?.otherSeedsCount) lines.push(`${previous.otherSeedsCount} more jobs have failed with other seeds: run --failed again.`);
-const left = shares.slice(started.length).join(', ');
-if (left !== '') lines.push(`Shares left for later runs: ${left}. None starts after ${LAST_START_MINUTES} minutes, or after a failure.`);
+lines.push(...describeLeftShares(shares.slice(started.length)));
 const signal = SIGNALS.find((name) => name === interrupt.signal.reason);
 const exitCode = signal === undefined ? Number(!hasPassed || Boolean(previous?.otherSeedsCount)) : 128 + constants.signals[signal];
 // A pipe accepts long output in pieces, and the summary comes last.

@@ -18,14 +18,16 @@ const STATEMENTS = 'node/policy/json-statements.ts';
 /** `--share` also takes their positions, from 1, so append new ones. */
 export const SHARES = [
   { name: 'python', folders: below('native', 'python', 'client') },
-  { name: 'kube', folders: below('operator', 'api', 'apply', 'desired', 'kube', 'main', 'main.ts', 'observe', 'plan') },
+  {
+    name: 'kube',
+    folders: [...below('operator', 'api', 'apply', 'desired', 'kube', 'main', 'main.ts', 'observe', 'plan'), 'test/kube', 'test/operator'],
+  },
   {
     name: 'clients',
     folders: [
       ...below('native', 'arena', 'direct', 'fabric', 'http', 'object/src/read'),
       ...below('node', 'rdma', 's3', 'xml'),
-      'test/clients',
-      'test/conformance',
+      ...below('test', 'clients', 'conformance', 'rdma'),
     ],
   },
   {
@@ -35,14 +37,15 @@ export const SHARES = [
       ':!node/console/app',
       `:!${STATEMENTS}`,
       ...below('native', 'addon', 'folder', 'http', 'node', 'object', 'policy', 'qos'),
+      ...below('test', 'certificate*', 'cluster', 'node'),
     ],
   },
   {
     name: 'release-build',
     folders: [
-      ...below('native', 'Cargo.*', 'bench', 'codec', 'drive', 'object', 'peer', 'simulation'),
-      ...below('test', 'model', 'package', 'upgrade'),
-      'package.json',
+      ...below('native', '*.mjs', 'Cargo.*', 'bench', 'codec', 'drive', 'object', 'peer', 'simulation'),
+      ...below('test', 'bench', 'fixtures/old-data', 'model', 'native', 'package', 'simulation', 'upgrade'),
+      'package*.json',
     ],
   },
   {
@@ -51,18 +54,59 @@ export const SHARES = [
       ...below('native', 'drive', 'encryption', 'io', 'peer', 'tls'),
       ...below('node', 'console', 'iam', 'identity', 'kms', 'tls'),
       ...below('operator', 'cli', 'local'),
+      ...below('test', 'certificate*', 'console', 'drive', 'faults', 'operator'),
     ],
   },
-  { name: 'torch', folders: inPackage('torch', 'lightning.py', 'trainer.py', 'transformers.py', '_model*', '_pretrained*', '_publish') },
+  {
+    name: 'torch',
+    folders: [
+      ...inPackage('torch', 'lightning.py', 'trainer.py', 'transformers.py', '_model*', '_pretrained*', '_publish'),
+      ...inPackage('_internals.py', '_invalidation.py', '_weight_names.py', '_write_quorum.py'),
+      'native/python/tests/torch',
+    ],
+  },
   {
     name: 'engines',
-    folders: [...inPackage('*vllm*', 'lmcache*', 'sglang*', '_kv', '_blocks.py', '_engine_*'), 'native/python/tests/engines'],
+    folders: [
+      ...inPackage('*vllm*', 'lmcache*', 'sglang*', '_connector', '_kv', '_blocks.py', '_engine_*'),
+      ...inPackage('_internals.py', '_model_files.py', '_model_mirror.py', '_weight_names.py', 'torch/_load.py'),
+      'native/python/tests/engines',
+    ],
   },
-  { name: 'tenants', folders: ['operator/tenants', STATEMENTS, 'crds', 'helm', 'docs/start.md'] },
-  { name: 'linked', folders: [...below('native', 'remote', 'object/src/link'), 'node/remote', 'test/linked'] },
+  {
+    name: 'tenants',
+    folders: ['operator/tenants', STATEMENTS, 'crds', 'helm', 'docs/start.md', 'test/fixtures/chart', 'test/kube/chart*'],
+  },
+  {
+    name: 'linked',
+    folders: [
+      ...below('native', 'remote', 'object/src/link*', 'object/src/metadata/link_mark.rs'),
+      ...below('native', 'addon/src/engine/links.rs', 'addon/src/link_status.rs', 'node/src/control/remotes.rs'),
+      ...below('native/simulation', 'src/linked*', 'src/remote*', 'tests/linked_buckets*'),
+      ...below('node', 'remote', 'admin/link*', 'cli/remote*', 'client/link-*', 'config/remote*', 'engine/links.ts', 'text/link-*'),
+      ...below('node', 'cluster-api/bucket-links.ts', 's3/access/link-*', 's3/settings/remote.ts'),
+      'test/linked',
+    ],
+  },
   { name: 'platforms', folders: [...below('native', 'Cargo.*', 'checksum', 'erasure', 'io'), 'test/macos', 'helm/release/binaries.ts'] },
   { name: 'mountpoint', folders: ['docs/operating/mountpoint.md', 'test/clients/mounted-cluster.ts', 'test/provision/mount*'] },
 ] as const satisfies readonly Share[];
+
+/** Git pathspecs of what needs no share. A test fails for any other file that is in none. */
+export const OUTSIDE_OF_SHARES: readonly string[] = [
+  // Pages, and the settings of the checks.
+  'docs',
+  '*.md',
+  'LICENSE',
+  '.*',
+  'tsconfig.json',
+  'native/rustfmt.toml',
+  // Every run of CI uses or tests these.
+  ...below('test', 'architecture', 'fixtures', 'provision', 'runner', 'support', 'run.ts', 'shares.ts', 'stages.ts', 'suites.ts'),
+  // Only the release gate does.
+  'Dockerfile.*',
+  ...below('test', 'gitops', 'nodes', 'release'),
+];
 
 export type ShareName = (typeof SHARES)[number]['name'];
 
@@ -70,7 +114,7 @@ export type ShareName = (typeof SHARES)[number]['name'];
 const SHARE_BY_NAME: readonly (readonly [RegExp, ShareName])[] = [
   [/^native\/python\/tests\/(engines\/|released .* engines$)/, 'engines'],
   [/^native\/python\/tests\/(torch\/|released .* torch$)/, 'torch'],
-  [/^native\/python\/|^mypy$|Python extension$/, 'python'],
+  [/^native\/python\/|Python extension$/, 'python'],
   [
     /^test\/(operator\/tenants\/|kube\/(chart\/|tls\/|(console|linked-buckets|plugin|restore|team-changes|teams|tenants|\w+-pages?)\.))/,
     'tenants',

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Result, withoutRun } from './job.ts';
-import { LAST_START_MINUTES, mayStartShare, openRotation } from './rotation.ts';
+import { describeLeftShares, LAST_START_MINUTES, mayStartShare, openRotation } from './rotation.ts';
 
 const SHARES = ['a', 'b', 'c', 'd'].map((name) => ({ name, folders: [name] }));
 const results = (...statuses: readonly Result['status'][]) => statuses.map((status) => withoutRun({ name: 'job', stage: '' }, status, ''));
@@ -39,7 +39,7 @@ function repository(context: TestContext) {
     }
     return plan.slice(0, most).join('');
   };
-  return { folder, cache, git, edit, commit, open, run };
+  return { folder, checkout, cache, git, edit, commit, open, run };
 }
 
 test('with an empty cache, the most recently changed share comes first, also if later commits changed other files', (context) => {
@@ -57,6 +57,26 @@ test('changed shares run, however many commits CI has missed, and then one in tu
   assert.equal(await run(), 'dac');
   git('reset', '--hard', 'HEAD~2');
   assert.equal(await run(), 'db');
+});
+
+test('of the changed shares the narrowest comes first, also if a later commit changed only a wider one', (context) => {
+  const { checkout, cache, commit } = repository(context);
+  const nested = [
+    { name: 'wide', folders: ['a', 'b', 'c'] },
+    { name: 'narrow', folders: ['a', 'b'] },
+    { name: 'unchanged', folders: ['d'] },
+  ];
+  const open = () => openRotation(checkout, nested, cache);
+  commit('a');
+  assert.deepEqual(open().plan, ['narrow', 'wide', 'unchanged']);
+  for (const { name } of nested) open().record(name, results('passed'));
+  for (const name of ['a', 'c']) commit(name);
+  assert.deepEqual(open().plan, ['narrow', 'wide', 'unchanged']);
+});
+
+test('the shares that did not start are named, with the command that runs them', () => {
+  assert.deepEqual(describeLeftShares([]), []);
+  assert.match(describeLeftShares(['a', 'b']).join(), /a, b\..*npm test -- system --share a,b$/);
 });
 
 test('a changed share for which there was no time, or that was interrupted, runs the next time', async (context) => {

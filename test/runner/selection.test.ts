@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { readSource, root, sourceFiles } from '../architecture/sources.ts';
 import { NEEDS, withPrerequisites } from '../provision/needs.mjs';
-import { findShare, SHARES, sharesWithTests } from '../shares.ts';
+import { findShare, OUTSIDE_OF_SHARES, SHARES, sharesWithTests } from '../shares.ts';
 import { themes } from '../simulation/searches.ts';
 import { allJobs } from '../stages.ts';
 import { NAMED_JOBS } from '../suites.ts';
@@ -54,18 +54,35 @@ test('the shares of CI and the release gate have every job, and no job is in bot
   assert.deepEqual(new Set(jobs).difference(new Set(runs.flat())), new Set(select('release-gate')));
   for (const run of runs) {
     const names = run.map(({ name }) => name).join();
-    for (const part of ['availability/pools', 'kube/whole-path', 'seeds that have failed']) assert.ok(names.includes(part), part);
+    for (const part of ['availability/pools', 'kube/whole-path', 'seeds that have failed', 'mypy']) assert.ok(names.includes(part), part);
     assert.ok(run.some(({ share }) => share !== undefined));
   }
 });
 
-const files = (...folders: readonly string[]) =>
-  new Set(execFileSync('git', ['ls-files', '--', ...folders], { cwd: root, encoding: 'utf8' }).match(/.+/g));
+function files(...folders: readonly string[]): ReadonlySet<string> {
+  const words = ['ls-files', '--cached', '--others', '--exclude-standard', '--', ...folders];
+  return new Set(execFileSync('git', words, { cwd: root, encoding: 'utf8' }).match(/.+/g));
+}
+
+const shares = sharesWithTests(jobs).map(({ name, folders }) => ({ name, paths: files(...folders) }));
 
 test('every source file is in the folders of a share, and every folder has files', () => {
-  const covered = sharesWithTests(jobs).reduce((all, { folders }) => all.union(files(...folders)), new Set<string>());
-  assert.deepEqual(files('native/*/*', 'node', 'operator', 'helm', 'crds').difference(covered), new Set());
-  for (const folder of SHARES.flatMap(({ folders }) => folders)) assert.ok(files(folder).size > 0, folder);
+  const covered = shares.reduce((all, { paths }) => all.union(paths), files(...OUTSIDE_OF_SHARES));
+  assert.deepEqual(files('.').difference(covered), new Set(), 'add them to a share in test/shares.ts');
+  for (const folder of [...SHARES.flatMap(({ folders }) => folders), ...OUTSIDE_OF_SHARES]) assert.ok(files(folder).size > 0, folder);
+});
+
+test('the narrowest share of a file is the one that tests its feature', () => {
+  const byWidth = shares.toSorted((a, b) => a.paths.size - b.paths.size);
+  const examples = {
+    engines: ['native/python/python/openlake/_connector'],
+    torch: ['native/python/python/openlake/_publish'],
+    linked: ['native/object/src/link*', 'native/object/src/metadata/link_mark.rs', 'node/s3/settings/remote.ts'],
+    tenants: ['operator/tenants'],
+  };
+  for (const [share, folders] of Object.entries(examples)) {
+    for (const path of files(...folders)) assert.equal(byWidth.find(({ paths }) => paths.has(path))?.name, share, path);
+  }
 });
 
 test('a share is found by its name or its position', () => {
