@@ -1,44 +1,45 @@
 /**
- * Whether the tests that CI never runs have passed on a commit. The test runner records their results in a tracked file, under a hash of
- * all other tracked files. So committing the record keeps it valid, and any other change invalidates it.
+ * Whether the tests that CI never runs have passed on a commit. The test runner records each result in a tracked file, under a hash of the
+ * files that the job reads (gate-inputs.ts). So a result holds until one of those changes, and committing the record keeps it valid.
  */
-import { spawnSync } from 'node:child_process';
-import { hash } from 'node:crypto';
 import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { GATE_RECORD, type Sources, sourcesOf } from './gate-inputs.ts';
 
-export const GATE_RECORD = 'test/release/gate-results.txt';
 const HEADER =
-  '# Written by the test runner: time, hash of the sources, seed, result, job. See docs/operating/release.md, "The release gate".\n';
+  '# Written by the test runner: time, hash of the inputs, seed, result, job. See docs/operating/release.md, "The release gate".\n';
 const COMMAND = 'npm run test:release-gate';
 const MAX_NAMED = 3;
 
 /** A line of the record. Each stands alone, so Git merges the records of two clones by their union (.gitattributes). */
 export type GateEntry = { readonly time: string; readonly status: string; readonly seed: number; readonly name: string };
 
-/** Of the names, modes and content of a commit's files, without the record. Undefined if there is no such commit. */
-export function sourcesHash(checkout: string, commit: string): string | undefined {
-  const { status, stdout } = spawnSync('git', ['ls-tree', '-r', '-z', commit], { cwd: checkout, encoding: 'utf8', maxBuffer: 2 ** 28 });
-  if (status !== 0) return undefined;
-  const files = stdout.split('\0').filter((line) => !line.endsWith(`\t${GATE_RECORD}`));
-  return hash('sha256', files.join('\0')).slice(0, 16);
+/** The lines that list the jobs hold as long as the common inputs do, so a job whose own inputs have changed counts as not run. */
+function hashFor({ status, name }: GateEntry, sources: Sources): string {
+  return status === 'not run' ? sources.common : sources.ofJob(name);
 }
 
-/** Oldest first. Empty if the suite has not run on these sources. */
-export function readGate(checkout: string, sources: string | undefined): readonly GateEntry[] {
+/** The entries that hold for these sources, oldest first. Empty if the suite has not run on their common inputs. */
+export function readGate(checkout: string, sources: Sources | undefined): readonly GateEntry[] {
   const file = join(checkout, GATE_RECORD);
   if (sources === undefined || !existsSync(file)) return [];
-  return [...readFileSync(file, 'utf8').matchAll(new RegExp(`^(\\S+) ${sources} seed (\\d+) (.+?): (.+)$`, 'gm'))]
-    .map(([, time = '', seed, status = '', name = '']) => ({ time, status, seed: Number(seed), name }))
-    .toSorted((a, b) => Date.parse(a.time) - Date.parse(b.time));
+  const lines = readFileSync(file, 'utf8').matchAll(/^(\S+) (\w+) seed (\d+) (.+?): (.+)$/gm);
+  const valid = [...lines].flatMap(([, time = '', inputsHash, seed, status = '', name = '']) => {
+    const entry = { time, status, seed: Number(seed), name };
+    return inputsHash === hashFor(entry, sources) ? [entry] : [];
+  });
+  return valid.toSorted((a, b) => Date.parse(a.time) - Date.parse(b.time));
 }
 
-/** The first result of these sources replaces those of others, and lists the jobs of the `suite`, which the release script does not know. */
-export function addToGate(checkout: string, sources: string, entry: GateEntry, suite: readonly string[]): void {
+/** The first result on new common inputs replaces the record, and lists the jobs of the `suite`, which the release script does not know. */
+export function addToGate(checkout: string, sources: Sources, entry: GateEntry, suite: readonly string[]): void {
   const file = join(checkout, GATE_RECORD);
-  const line = (status: string, name: string): string => `${entry.time} ${sources} seed ${entry.seed} ${status}: ${name}\n`;
-  if (readGate(checkout, sources).length === 0) writeFileSync(file, HEADER + suite.map((name) => line('not run', name)).join(''));
-  appendFileSync(file, line(entry.status, entry.name));
+  const lineOf = (each: GateEntry): string => `${each.time} ${hashFor(each, sources)} seed ${each.seed} ${each.status}: ${each.name}\n`;
+  if (readGate(checkout, sources).length === 0) {
+    const listed = suite.map((name) => lineOf({ ...entry, status: 'not run', name }));
+    writeFileSync(file, HEADER + listed.join(''));
+  }
+  appendFileSync(file, lineOf(entry));
 }
 
 type JobState = { readonly status: 'passed' | 'failed' | 'skipped' | 'not run'; readonly failedSeeds: readonly number[] };
@@ -59,7 +60,7 @@ const describeJob = ({ status, failedSeeds: [seed] }: JobState): string => (seed
 /** `revision` is a commit, with `-dirty` if files differ from it. */
 export function describeGate(checkout: string, revision: string): string {
   const verdict = `the release gate has NOT passed on ${revision.slice(0, 8)}`;
-  const entries = readGate(checkout, sourcesHash(checkout, revision.replace(/-dirty$/, '')));
+  const entries = readGate(checkout, sourcesOf(checkout, revision.replace(/-dirty$/, '')));
   const results = new Map(entries.map(({ name }) => [name, describeJob(stateOfJob(entries, name))]));
   if (revision.endsWith('-dirty')) {
     const failed = [...results].flatMap(([name, status]) => (status.startsWith('failed') ? [`. Fix ${name} first (${status})`] : []));

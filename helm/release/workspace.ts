@@ -9,7 +9,7 @@
 import { spawnSync } from 'node:child_process';
 import { copyFileSync, existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { GATE_RECORD } from './gate.ts';
+import { GATE_RECORD } from './gate-inputs.ts';
 
 /** A failure whose message is all that the user needs. */
 export class ReleaseError extends Error {}

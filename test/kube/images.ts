@@ -3,7 +3,7 @@
  * image's user and environment, and the mounts of the pod. Builds need the package registries, so the test runner calls this first:
  *
  *     node test/kube/images.ts           npm run release, on the base images of the tests; under test/provision/with-arm64.sh
- *     node test/kube/images.ts source    Dockerfile.node alone, which then compiles the data plane itself
+ *     node test/kube/images.ts source    Dockerfile.node alone, which then compiles the optimized data plane itself
  */
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -69,9 +69,6 @@ function buildFromSource(options: readonly string[]): void {
     '--force-rm',
     '--tag',
     SOURCE_IMAGE,
-    // Cargo reads the configuration of every parent folder.
-    '--volume',
-    `${join(import.meta.dirname, 'unoptimized-cargo.toml')}:/.cargo/config.toml:ro`,
     ...options,
     '--file',
     join(root, 'Dockerfile.node'),

@@ -1,4 +1,4 @@
-/** Without a release, Dockerfile.node compiles a data plane that runs in its image. */
+/** Without a release, Dockerfile.node compiles an optimized data plane that runs in its image. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runProgram } from '../cluster/cluster.ts';

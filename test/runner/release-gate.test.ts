@@ -5,7 +5,8 @@ import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, utimesSync, wr
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
-import { describeGate, GATE_RECORD } from '../../helm/release/gate.ts';
+import { describeGate } from '../../helm/release/gate.ts';
+import { GATE_RECORD } from '../../helm/release/gate-inputs.ts';
 import { readSource } from '../architecture/sources.ts';
 import { type Job, type Result, withoutRun } from './job.ts';
 import { followReleaseGate, unfinishedGate } from './release-gate.ts';
@@ -179,4 +180,38 @@ test('--failed takes skipped jobs too, and the seeds of failures in turn', () =>
   assert.deepEqual(unfinishedGate(folder, known), { names: ['real nodes'], seed: 9, failOnSkip: true, otherSeedsCount: 0 });
   run({ 'real nodes': 'passed' }, undefined, 9);
   assert.deepEqual(unfinishedGate(folder, known)?.names, []);
+});
+
+function commitFile(path: string): void {
+  mkdirSync(dirname(join(folder, path)), { recursive: true });
+  writeFileSync(join(folder, path), String((commits += 1)));
+  git('add', path);
+  commitRecord();
+}
+
+test('a result holds until a file changes that its job reads', () => {
+  const [drive, start] = ['test/drive/power-cut.test.ts', 'test/nodes/start-page.test.ts'];
+  const jobs = [drive, start].map((name) => job(name, 'release-gate'));
+  const openAfter = (path: string): readonly string[] | undefined => {
+    const gate = followReleaseGate(folder, jobs, { jobs, seed: 1 });
+    for (const each of jobs) gate.record(withoutRun(each, 'passed', ''));
+    commitFile(path);
+    return unfinishedGate(folder, jobs)?.names;
+  };
+  for (const path of [drive, start]) commitFile(path);
+  for (const path of ['README.md', 'CHANGELOG.md', 'docs/concepts/space.md']) assert.deepEqual(openAfter(path), [], path);
+  assert.match(describeGate(folder, 'HEAD'), /^the release gate passed/);
+  assert.deepEqual(openAfter('docs/start.md'), [start]);
+  assert.match(describeGate(folder, 'HEAD'), /1 of 2 jobs passed, but not test.nodes.start-page.test.ts \(not run\)$/);
+  assert.deepEqual(openAfter(drive), [drive]);
+  // The last one may be a new job, which the record does not list.
+  for (const path of ['SOURCES.md', 'test/drive/helper.ts', 'test/drive/new.test.ts']) assert.equal(openAfter(path), undefined, path);
+});
+
+test('a corrected page clears no failure of a job that does not read it', () => {
+  commit();
+  run({ images: 'failed', 'real nodes': 'passed' }, undefined, 5);
+  commitFile('README.md');
+  run({ images: 'passed' }, undefined, 6);
+  assert.match(describeGate(folder, 'HEAD'), /but not images \(failed with --seed 5\)$/);
 });

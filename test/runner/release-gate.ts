@@ -2,7 +2,8 @@
 import { spawnSync } from 'node:child_process';
 import { lstatSync } from 'node:fs';
 import { join } from 'node:path';
-import { addToGate, describeGate, GATE_RECORD, readGate, sourcesHash, stateOfJob } from '../../helm/release/gate.ts';
+import { addToGate, describeGate, readGate, stateOfJob } from '../../helm/release/gate.ts';
+import { GATE_RECORD, type Sources, sourcesOf } from '../../helm/release/gate-inputs.ts';
 import { messageOf } from '../../node/text/message-of.ts';
 import type { Unfinished } from './history.ts';
 import type { Job, Result } from './job.ts';
@@ -16,11 +17,11 @@ const git = (checkout: string, ...words: readonly string[]) => spawnSync('git', 
 const namesInGate = (jobs: readonly Job[]): readonly string[] =>
   jobs.flatMap(({ name, suite }) => (suite === 'release-gate' ? [name] : []));
 
-/** The hash of the sources. Undefined if they differ from the commit. */
-function cleanSources(checkout: string): string | undefined {
+/** Undefined if the files differ from the commit. */
+function cleanSources(checkout: string): Sources | undefined {
   const changes = git(checkout, 'status', '--porcelain', '--untracked-files=normal', ...SOURCES);
   const hasLostSeeds = /^\d+\t[1-9]/.test(git(checkout, 'diff', '--numstat', 'HEAD', '--', SEEDS).stdout ?? '');
-  return changes.status === 0 && changes.stdout === '' && !hasLostSeeds ? sourcesHash(checkout, 'HEAD') : undefined;
+  return changes.status === 0 && changes.stdout === '' && !hasLostSeeds ? sourcesOf(checkout, 'HEAD') : undefined;
 }
 
 /** Differs after any write of a tracked file, also one that was undone: a build may have read it meanwhile. */
@@ -34,7 +35,7 @@ function modificationTimes(checkout: string): string {
  * results.
  */
 export function unfinishedGate(checkout: string, known: readonly Job[]): Unfinished | undefined {
-  const entries = readGate(checkout, sourcesHash(checkout, 'HEAD'));
+  const entries = readGate(checkout, sourcesOf(checkout, 'HEAD'));
   const open = namesInGate(known)
     .map((name) => ({ name, ...stateOfJob(entries, name) }))
     .filter(({ status }) => status !== 'passed');
@@ -59,7 +60,7 @@ type Run = { readonly jobs: readonly Job[]; readonly seed: number };
 export function followReleaseGate(checkout: string, known: readonly Job[], { jobs, seed }: Run): GateRecorder {
   const [times, sources] = [modificationTimes(checkout), cleanSources(checkout)];
   const commit = git(checkout, 'rev-parse', 'HEAD').stdout?.trim() ?? '';
-  const hasChanged = (): boolean => sources !== cleanSources(checkout) || times !== modificationTimes(checkout);
+  const hasChanged = (): boolean => sources?.all !== cleanSources(checkout)?.all || times !== modificationTimes(checkout);
   const names = namesInGate(known);
   const problems = new Set<string>();
   let hasRecorded = false;
