@@ -16,6 +16,7 @@ from ._threads import in_parallel
 from ._weight_names import INDEX, MAX_HEADER_BYTES
 
 _THREADS = 8
+_VERSIONED_FOLDER = re.compile(r"/openlake/[0-9a-f]{32}/[^/]+$")
 # Neither a pickle nor a ZIP file begins like this.
 _PLACEHOLDER = b"\0openlake has not downloaded this file. Use a local copy of the model.\n"
 
@@ -48,6 +49,10 @@ def versioned_folder(client: Client, prefix: str, files: Iterable[ObjectInfo], c
     folder = os.path.join(cache_folder, "openlake", hashlib.sha256(versions.encode()).hexdigest()[:32], folder_name(prefix))
     os.makedirs(folder, exist_ok=True)
     return folder
+
+
+def is_versioned_folder(path: str) -> bool:
+    return _VERSIONED_FOLDER.search(path) is not None
 
 
 def _header(client: Client, info: ObjectInfo) -> bytes:

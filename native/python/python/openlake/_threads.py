@@ -1,6 +1,7 @@
 """Threads that call the client on behalf of a caller, and that end with it: by Ctrl-C, by a failure, or by its own cancellation."""
 
 import os
+import sys
 import threading
 from collections import deque
 from collections.abc import Callable, Collection, Generator, Iterable, Sequence
@@ -17,6 +18,33 @@ _SIGNAL_CHECK_SECONDS = 0.05
 
 # What a call of `in_parallel` leaves in `spare.buffers` is there for the next call on its thread, and is freed with the thread.
 spare = threading.local()
+
+
+def thread_initializer(devices: Iterable[Any] | None = None) -> Callable[[], None]:
+    """Gives another thread these devices of PyTorch, by default the caller's GPU, with the caller's streams.
+
+    A new thread has GPU 0 and the default streams. PyTorch returns to a thread's device after a call for another one, even after freeing
+    an event or pinned memory, which can create a CUDA context there. It also reuses a freed tensor's memory on the stream that allocated
+    it, without waiting for the kernels of other streams.
+    """
+    cuda: Any = getattr(sys.modules.get("torch"), "cuda", None)
+    gpus = _current_gpus(cuda) if devices is None else [device for device in dict.fromkeys(devices) if device.type == "cuda"]
+    streams = [cuda.current_stream(gpu) for gpu in gpus]
+
+    def select() -> None:
+        for stream in streams:
+            cuda.set_device(stream.device)
+            cuda.set_stream(stream)
+
+    return select
+
+
+def _current_gpus(cuda: Any) -> list[int]:
+    """Empty if the process has no memory there. The caller may itself have GPU 0 only by default, and selecting it creates a context."""
+    if cuda is None or not cuda.is_initialized():
+        return []
+    gpu = cuda.current_device()
+    return [gpu] if cuda.memory_reserved(gpu) else []
 
 
 class Workers:

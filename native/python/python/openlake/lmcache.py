@@ -15,6 +15,7 @@ from ._errors import failed
 from ._kv.blocks import BlockStore, ProcessBound, leading_hits
 from ._kv.fingerprint import fingerprint
 from ._kv.vllm_settings import calling_config, describe_worker, identifies_media
+from ._threads import thread_initializer
 
 __all__ = ["OpenLakeConnector"]
 
@@ -68,8 +69,8 @@ class OpenLakeConnector(RemoteConnector, ProcessBound):
         self._scope = _scope(config.extra_config)
         self._allocator = local_cpu_backend
         self._blocks = BlockStore(**options)
-        self._loads = ThreadPoolExecutor(_PARALLEL_BATCHES, "openlake-load")
-        self._stores = ThreadPoolExecutor(_PARALLEL_BATCHES, "openlake-store")
+        self._loads = ThreadPoolExecutor(_PARALLEL_BATCHES, "openlake-load", thread_initializer())
+        self._stores = ThreadPoolExecutor(_PARALLEL_BATCHES, "openlake-store", thread_initializer())
 
     def support_batched_contains(self) -> bool:
         return True

@@ -6,6 +6,7 @@ import logging
 from collections.abc import Iterator, Sequence
 from typing import Any
 
+import psutil
 import torch
 from sglang.srt.environ import envs
 from sglang.srt.mem_cache.hicache_storage import (
@@ -17,7 +18,7 @@ from sglang.srt.mem_cache.hicache_storage import (
     PoolTransferResult,
     l3_page_span,
 )
-from sglang.srt.runtime_context import get_context, get_lora, get_model, get_platform, get_server_args, get_spec
+from sglang.srt.runtime_context import get_context, get_lora, get_model, get_platform, get_server_args, get_spec, publish_role
 from sglang.version import __version__ as sglang_version
 
 from ._buffers import Buffer
@@ -84,6 +85,11 @@ _POOL_FIELDS = (
 )
 
 
+def _started_ns() -> int | None:
+    """SGLang starts a process for the scheduler of each rank, which loads the weights and then creates the backend."""
+    return int(psutil.Process().create_time() * 1e9) if publish_role() == "scheduler" else None
+
+
 def _describe_server() -> dict[str, object]:
     """SGLang passes a backend only the served name of the model, which is an alias."""
     if not get_context().is_config_namespace_published("model"):
@@ -96,17 +102,18 @@ def _describe_server() -> dict[str, object]:
     draft = get_spec().speculative_draft_model_path if is_url(draft) else draft
     # `arguments` has what the user typed, and so no attention backend that SGLang chose.
     resolved = get_context().resolved_server_args_dict()
+    adapters, started_ns = (lora.lora_paths or ()) if lora.enable_lora else (), _started_ns()
     return {
-        **describe_model(model, revision=arguments.revision),
+        **describe_model(model, revision=arguments.revision, started_ns=started_ns),
         **{name: resolved.get(name) for name in _SERVER_FIELDS},
         **fields_of(get_platform(), _PLATFORM_FIELDS),
         **{name: getattr(envs, name).get() for name in _VARIABLES if hasattr(envs, name)},
         "version": sglang_version,
         "has_random_weights": arguments.load_format == "dummy",
-        "draft": draft and describe_model(draft, revision=arguments.speculative_draft_model_revision),
+        "draft": draft and describe_model(draft, revision=arguments.speculative_draft_model_revision, started_ns=started_ns),
         # SGLang's keys have the name and the path of these. An adapter that is loaded later gets a random ID.
-        "adapters": {each.lora_name: describe_adapter(each.lora_path) for each in lora.lora_paths or ()} if lora.enable_lora else {},
-        "scale_files": describe_files(arguments.quantization_param_path),
+        "adapters": {each.lora_name: describe_adapter(each.lora_path, started_ns) for each in adapters},
+        "scale_files": describe_files(arguments.quantization_param_path, started_ns),
     }
 
 

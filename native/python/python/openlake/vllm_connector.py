@@ -3,8 +3,9 @@
     vllm serve MODEL --kv-transfer-config '{"kv_connector": "OpenLakeKVConnector", "kv_connector_module_path": "openlake.vllm_connector",
       "kv_role": "kv_both", "kv_connector_extra_config": {"url": "s3://kv-cache/my-model"}}'
 
-It saves each complete chunk of a prompt as one object for each rank, and loads the longest prefix that all ranks have. Generated tokens
-are saved once they are part of a later prompt. The role `kv_producer` only saves, and `kv_consumer` only loads. No GPU has run it.
+It saves each complete chunk of a prompt as one object for each rank, and loads the longest prefix that all ranks have. Ranks that hold the
+same values, as with MLA or fewer KV heads than ranks, share one object. Generated tokens are saved once they are part of a later prompt.
+The role `kv_producer` only saves, and `kv_consumer` only loads. No GPU has run it.
 
 Options, in `kv_connector_extra_config`:
 
@@ -18,20 +19,23 @@ Options, in `kv_connector_extra_config`:
 
 With a GPU that memory is pinned. PyTorch rounds up each buffer and keeps it for reuse, so the process can hold more than the limits.
 
+While the drive of a chunk is unreachable, the chunk is saved under a further name on another drive.
+
 A failure of the store fails no request: the connector sets `kv_load_failure_policy` to `recompute`, whatever was configured. Within a
 `MultiConnector`, which has never run it, set that policy on the outer configuration.
 
 Keys cover the tokens, images, embeddings and salt of a request, the weights of its LoRA adapter, the model's files and settings, the
 release of vLLM, the parallelism, and the attention backend and layout that each worker chose. After vLLM resets the connector's cache,
 as it does for sleep mode or a pause that clears caches, the engine shares nothing with others until it restarts, because its weights may
-have changed. Whatever replaces weights in a running engine must cause such a reset. If prefix caching and the multimodal processor cache
-are both off, vLLM does not hash media, and requests with media bypass the bucket.
+have changed. The same follows `reload_weights` with a checkpoint, and a change of the model's files during the start. Whatever else
+replaces weights in a running engine must cause such a reset. If prefix caching and the multimodal processor cache are both off, vLLM does
+not hash media, and requests with media bypass the bucket.
 
 Counters in vLLM's `/metrics`, besides its own `vllm:external_prefix_cache_hits_total`:
 
     vllm:openlake_chunks_total           operation=lookup: result=hit, miss, failed, timeout
                                          operation=load:   result=ok, failed, timeout, cancelled (for each rank)
-                                         operation=save:   result=ok, failed, dropped (for each rank)
+                                         operation=save:   result=ok, failed, dropped (for each object)
     vllm:openlake_bytes_total            operation=load, save
     vllm:openlake_transport_bytes_total  transport=http, direct, verbs, tcp, shm
     vllm:openlake_errors_total           code=Timeout, AccessDenied, WriteDeclined and so on
@@ -41,7 +45,7 @@ The engine does not start with:
 - an unknown or invalid option, an unreachable endpoint, a missing bucket, an unusable transport, or credentials that cannot read `url`;
 - layers with a recurrent state (Mamba, linear attention), or any cache but full and sliding-window attention. A model with both of these
   works, but vLLM turns off its hybrid KV cache manager, so that the sliding-window layers need as much memory as the others;
-- a model whose attention or pooling does not allow prefix caching;
+- a model, platform or attention backend for which vLLM does not allow prefix caching. `--no-enable-prefix-caching` itself works;
 - `--weight-transfer-config`, prefill context parallelism, or several ranks with an external launcher;
 - a `--prefix-caching-hash-algo` that has a random seed, unless `PYTHONHASHSEED` is set.
 """
@@ -53,7 +57,7 @@ import torch
 from vllm.distributed.kv_transfer.kv_connector.v1.base import KVConnectorBase_V1, KVConnectorRole, KVConnectorTransferResults
 
 from ._connector.chunk_store import ChunkStore
-from ._connector.messages import EndedSaves, Rank, Step
+from ._connector.messages import Rank, Report, Step
 from ._connector.metrics import PrometheusMetrics, Recorder, Stats
 from ._connector.options import parse_options
 from ._connector.refusals import check_reads, check_settings
@@ -138,8 +142,8 @@ class OpenLakeKVConnector(KVConnectorBase_V1):
         return self._scheduler.finish_step(scheduler_output.num_scheduled_tokens)
 
     def update_connector_output(self, connector_output: Any) -> None:
-        if (ended := connector_output.kv_connector_worker_meta) is not None:
-            self._scheduler.pending_saves -= ended.count
+        if (report := connector_output.kv_connector_worker_meta) is not None:
+            self._scheduler.receive(report)
 
     def has_pending_push_work(self) -> bool:
         """Workers report only in a step, so an idle engine would not count its last saves."""
@@ -151,7 +155,7 @@ class OpenLakeKVConnector(KVConnectorBase_V1):
         return False, None
 
     def reset_cache(self) -> bool:
-        self._scheduler.reset()
+        self._scheduler.reset("the KV cache was reset")
         return True
 
     # In a worker.
@@ -160,7 +164,7 @@ class OpenLakeKVConnector(KVConnectorBase_V1):
         self._worker.register(kv_caches, self._kv_cache_config.num_blocks)
 
     def get_handshake_metadata(self) -> Rank:
-        return self._worker.identify()
+        return self._worker.identify(self._kv_cache_config)
 
     def start_load_kv(self, forward_context: Any, **kwargs: Any) -> None:
         self._worker.start_loads(self._get_connector_metadata())
@@ -183,5 +187,5 @@ class OpenLakeKVConnector(KVConnectorBase_V1):
         block_ids, self._invalid_block_ids = self._invalid_block_ids, set()
         return block_ids
 
-    def build_connector_worker_meta(self) -> EndedSaves | None:
-        return EndedSaves(count) if (count := self._worker.take_ended_saves()) else None
+    def build_connector_worker_meta(self) -> Report | None:
+        return self._worker.take_report()

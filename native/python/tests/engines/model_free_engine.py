@@ -48,6 +48,16 @@ class Backend:
     """Stands for the attention backend that the engine chose."""
 
 
+class Attention(SimpleNamespace):
+    """Stands for vLLM's class, which needs a device."""
+
+    __module__ = "vllm.model_executor.layers.attention.attention"
+    attn_backend, num_kv_heads = Backend, HEADS
+
+    def get_attn_backend(self):
+        return self.attn_backend
+
+
 def prompt(seed, token_count):
     return [(seed * 7919 + position * 31) % 50000 for position in range(token_count)]
 
@@ -67,14 +77,18 @@ def states(request, tokens):
 
 
 class Engine(contextlib.AbstractContextManager):
-    """`settings` has changes of vLLM's configuration by section. `order` is that of [block, head, token, value] in memory."""
+    """`settings` has changes of vLLM's configuration by section. `order` is that of [block, head, token, value] in memory.
+
+    `model` may be a list, with the folder that each rank sees. `replicas` consecutive ranks compute the same values.
+    """
 
     def __init__(self, model, url, *, options=None, settings=None, ranks=1, blocks=64, window=None, is_async=False, **cache):
-        self._model, self._ranks, self._window, self._is_async = model, ranks, window, is_async
+        self._models = model if isinstance(model, list) else [model] * ranks
+        self._ranks, self._replicas, self._window, self._is_async = ranks, cache.pop("replicas", 1), window, is_async
         self._options = {"url": url, "chunk_tokens": CHUNK_TOKENS, **NO_TIMEOUTS, **(options or {})}
         self._settings, self._blocks = settings or {}, blocks
         groups = cache.pop("groups", None) or [group(SlidingWindowManager, sliding_window=window) if window else group()]
-        self._cache_config = kv.KVCacheConfig(blocks, [], groups)
+        self._cache_config = kv.KVCacheConfig(blocks, [], groups, kv_tp_replicas=cache.pop("declared_replicas", 1))
         self.workers, self.caches, self.scheduler = [], [], None
         try:
             self._start(**cache)
@@ -86,7 +100,7 @@ class Engine(contextlib.AbstractContextManager):
 
     def _config(self, rank=0):
         config = vllm.config.VllmConfig(device_config=vllm.config.DeviceConfig("cpu"))
-        config.model_config = SimpleNamespace(**vars(vllm_config(self._model).model_config) | _MODEL)
+        config.model_config = SimpleNamespace(**vars(vllm_config(self._models[rank]).model_config) | _MODEL)
         config.kv_transfer_config = vllm.config.KVTransferConfig(
             kv_connector="OpenLakeKVConnector",
             kv_connector_module_path="openlake.vllm_connector",
@@ -103,11 +117,11 @@ class Engine(contextlib.AbstractContextManager):
             vars(getattr(config, section) if section else config).update(values)
         return config
 
-    def _start(self, order=(0, 1, 2, 3), dtype=torch.float32, backend=Backend, isa="vec"):
+    def _start(self, order=(0, 1, 2, 3), dtype=torch.float32, backend=Backend, isa="vec", layer_of_rank=None):
         shape = (self._blocks, HEADS, BLOCK_TOKENS, 2 * HEAD_SIZE)
         for rank in range(self._ranks):
             config = self._config(rank)
-            layer = SimpleNamespace(get_attn_backend=lambda: backend, isa=isa)
+            layer = layer_of_rank(rank) if layer_of_rank else Attention(attn_backend=backend, isa=isa)
             config.compilation_config.static_forward_context.update(dict.fromkeys(LAYERS, layer))
             self.workers.append(KVConnectorFactory.create_connector(config, KVConnectorRole.WORKER, self._cache_config))
             self.caches.append([torch.empty_permuted(shape, order, dtype=dtype).fill_(-1) for _ in LAYERS])
@@ -191,7 +205,7 @@ class Engine(contextlib.AbstractContextManager):
         worker = self.workers[rank]
         worker.bind_connector_metadata(pickle.loads(pickle.dumps(plan.kv_connector_metadata)))
         for number, layer in enumerate(self.caches[rank]):
-            cell = torch.arange(HEADS * 2 * HEAD_SIZE).view(HEADS, -1) + 100 * number + 1000 * rank
+            cell = torch.arange(HEADS * 2 * HEAD_SIZE).view(HEADS, -1) + 100 * number + 1000 * (rank // self._replicas)
             expected = [(each.values[:, None, None] + cell).to(layer.dtype) for each in work]
             for each, values in zip(work, expected, strict=True):
                 layer[each.slots[0][-each.count :], :, each.slots[1][-each.count :]] = values[-each.count :]

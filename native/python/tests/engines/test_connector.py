@@ -8,16 +8,18 @@ from types import SimpleNamespace
 import pytest
 import torch
 from cache_counts import cache_counts
+from machines import machine
 from model_configs import model_folder
 from model_free_engine import BLOCK_TOKENS, CHUNK_BYTES, CHUNK_TOKENS, LAYERS, Engine, group, prompt
 from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram
 from seed import SEED
-from vllm.config import MultiModalConfig
+from vllm.config import MultiModalConfig, VllmConfig
 from vllm.lora.request import LoRARequest
 from vllm.v1.core.single_type_kv_cache_manager import ChunkedLocalAttentionManager, SlidingWindowManager
 from vllm.v1.request import RequestStatus
 
 from openlake import Client, vllm_connector
+from openlake._connector.prefix_caching import is_forbidden_by_settings
 from openlake.vllm_connector import OpenLakeKVConnector
 
 PROMPT = prompt(1, 4 * CHUNK_TOKENS + 9)
@@ -232,6 +234,32 @@ def test_what_cannot_work_is_refused_at_the_start(engine, monkeypatch, arguments
     monkeypatch.delenv("PYTHONHASHSEED", raising=False)
     with pytest.raises(ValueError, match=message):
         engine(**arguments)
+
+
+def test_prefix_caching_that_the_user_turned_off_is_no_obstacle_but_where_vllm_turns_it_off_is(engine, monkeypatch):
+    def turn_off(config):
+        config.cache_config.enable_prefix_caching = False
+
+    uncached = partial(engine, settings={"cache_config": {"enable_prefix_caching": False}})
+    monkeypatch.setattr(VllmConfig, "try_verify_and_update_config", lambda config: None)
+    assert [reused_by_new(uncached) for _ in range(2)] == [0, ALL]
+    with machine("cpu", architecture="RISCV"):
+        assert is_forbidden_by_settings(SimpleNamespace(cache_config=SimpleNamespace(enable_prefix_caching=False)))
+    # As the hook of a model does. test_connector_serving.py has a platform that does.
+    monkeypatch.setattr(VllmConfig, "try_verify_and_update_config", turn_off)
+    with pytest.raises(ValueError, match="vLLM turns off prefix caching"):
+        uncached()
+
+
+def test_a_backend_that_cannot_reuse_a_prefix_with_batch_invariance_is_refused(engine, monkeypatch):
+    def with_backend(name):
+        return partial(engine, backend=type("Backend", (), {"get_name": staticmethod(lambda: name)}))
+
+    assert reused_by_new(with_backend("FLASHINFER")) == 0
+    monkeypatch.setenv("VLLM_BATCH_INVARIANT", "1")
+    assert reused_by_new(with_backend("FLASH_ATTN")) == 0
+    with pytest.raises(ValueError, match="with VLLM_BATCH_INVARIANT"):
+        reused_by_new(with_backend("FLASHINFER"))
 
 
 def test_a_missing_bucket_and_a_wrong_key_are_errors_at_the_start(engine):

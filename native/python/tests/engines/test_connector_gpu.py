@@ -1,14 +1,21 @@
 """The connector's copies to and from a GPU, counted with the stand-in for the CUDA driver. No real GPU runs here."""
 
 import ctypes
+import threading
+import weakref
 from collections import Counter
+from types import SimpleNamespace
 
 import pytest
 import torch
 from cuda_stand_in import NO_GPUDIRECT, Cuda, build_driver
+from model_configs import model_folder
+from model_free_engine import CHUNK_TOKENS, Engine, prompt
 from torch.overrides import TorchFunctionMode
 
+from openlake import Client
 from openlake._connector.paged_cache import PagedCache
+from openlake._kv.blocks import BlockStore
 
 LAYER_COUNT, BLOCK_COUNT = 32, 96
 _LEGACY_STREAM, _DEVICE = ctypes.c_size_t(1), torch.device("cuda", NO_GPUDIRECT)
@@ -96,6 +103,55 @@ def test_a_batch_takes_two_copies_and_one_kernel_for_each_layer_whatever_its_siz
         cache.scatter(staging, targets)
     assert (cuda.count("copies"), cuda.count("pageable_copies"), gpu.kernels["index_copy_"]) == (4, 0, LAYER_COUNT)
     assert all(torch.equal(layers[name], layer) for name, layer in expected.items())
+
+
+@pytest.fixture
+def selected(monkeypatch):
+    """Stands for CUDA in the process of rank 1. As there, a thread has device 0 until it selects one."""
+    thread = threading.local()
+    monkeypatch.setattr(torch.cuda, "is_initialized", lambda: True)
+    monkeypatch.setattr(torch.cuda, "memory_reserved", lambda device: 1 << 30 if device == 1 else 0)
+    monkeypatch.setattr(torch.cuda, "current_device", lambda: getattr(thread, "device", 0))
+    monkeypatch.setattr(torch.cuda, "set_device", lambda device: setattr(thread, "device", device))
+    monkeypatch.setattr(torch.cuda, "current_stream", lambda device: SimpleNamespace(device=device))
+    monkeypatch.setattr(torch.cuda, "set_stream", lambda stream: None)
+    return lambda: getattr(thread, "device", None)
+
+
+def test_each_thread_that_uses_or_frees_a_buffer_or_an_event_has_the_device_of_its_rank(selected, cache_url, tmp_path, monkeypatch):
+    def note(action):
+        devices.setdefault(action, set()).add(selected())
+
+    def spy(owner, name, after=lambda result: result):
+        original = getattr(owner, name)
+        monkeypatch.setattr(owner, name, lambda *arguments, **options: note(name) or after(original(*arguments, **options)))
+
+    def watch(staging):
+        weakref.finalize(staging.untyped_storage(), note, "free")
+        return staging
+
+    devices = {}
+    spy(PagedCache, "new_staging", watch)
+    spy(PagedCache, "gather", lambda result: (result[0], lambda: note("wait")))
+    for owner, name in ((BlockStore, "load"), (BlockStore, "store"), (Client, "get_ranges_into"), (Client, "put_from")):
+        spy(owner, name)
+    torch.cuda.set_device(1)
+    model = model_folder(tmp_path)
+    for reused in (0, CHUNK_TOKENS):
+        with Engine(model, f"{cache_url}/kv") as replica:
+            assert replica.reused(prompt(1, CHUNK_TOKENS + 1)) == reused
+    assert devices == {action: {1} for action in ("new_staging", "gather", "wait", "load", "store", "get_ranges_into", "put_from", "free")}
+
+
+def test_a_store_works_with_the_device_of_each_caller_but_not_with_one_that_the_process_does_not_use(selected, options, monkeypatch):
+    """LMCache reconnects from a thread that has selected none."""
+    devices = []
+    monkeypatch.setattr(Client, "put_from", lambda *_: devices.append(selected()))
+    with BlockStore(**options) as store:
+        store.store(["key"], [[b"block"]])
+        torch.cuda.set_device(1)
+        store.store(["key"], [[b"block"]])
+    assert devices == [None, 1]
 
 
 def test_layers_of_other_shapes_types_and_strides_move_whole_and_leave_other_blocks_alone():

@@ -12,9 +12,10 @@ import pytest
 from local_cluster import wait_until
 from prometheus_client.parser import text_string_to_metric_families
 from proxy import Proxy
+from safetensors.torch import load_file, save_file
 from test_connector_faults import holding
 from test_serving import CHUNK_COUNT, CHUNK_TOKENS, ENGINE_PORT, MODEL, PROMPT, complete, lora_adapter, running, variables  # noqa: F401
-from tiny_models import two_rank_model
+from tiny_models import one_head_model, two_rank_model
 
 import openlake
 import openlake.vllm_connector
@@ -158,6 +159,58 @@ def test_two_tensor_parallel_ranks_reuse_a_prompt_only_if_both_have_it(cache_url
         for url in urls[CHUNK_COUNT:]:
             client.delete(url)
         assert complete(**request, ignore_eos=True) == (text, tokens, 0)
+
+
+def reload_other_weights(model):
+    """From the same path, and without a reset of any cache."""
+    weights = load_file(model / "model.safetensors")
+    save_file({name: -tensor if "v_proj" in name else tensor for name, tensor in weights.items()}, model / "new", {"format": "pt"})
+    (model / "new").replace(model / "model.safetensors")
+    post = urllib.request.Request(f"http://127.0.0.1:{ENGINE_PORT}/collective_rpc", json.dumps({"method": "reload_weights"}).encode())
+    post.add_header("content-type", "application/json")
+    urllib.request.urlopen(post).close()
+
+
+def test_two_ranks_with_the_same_head_store_it_once_and_reuse_nothing_after_a_reload(cache_url, variables, tmp_path):  # noqa: F811
+    def generate():
+        # So that the blocks no longer have the prompt.
+        complete(**{**request, "prompt": [5] * 200})
+        return complete(**request, ignore_eos=True)[1:]
+
+    model = one_head_model(tmp_path / "model")
+    flags = ["--tensor-parallel-size", "2", "--no-enable-prefix-caching"]
+    request = {"model": str(model), "prompt": [number * number % 61 for number in range(CACHED_TOKENS + 9)], "max_tokens": 16}
+    variables |= {"VLLM_SERVER_DEV_MODE": "1", "VLLM_ENABLE_V1_MULTIPROCESSING": "1"}
+    with running(serve(model, {"url": cache_url, **NO_TIMEOUTS}, 4 << 20, *flags), ENGINE_PORT, variables), openlake.Client() as client:
+        tokens, cached_tokens = generate()
+        assert cached_tokens == 0 and len(set(tokens)) > 4
+        wait_until("the chunks to be saved", lambda: chunks("save", "ok") >= CHUNK_COUNT)
+        assert generate() == (tokens, CACHED_TOKENS)
+        assert len(list(client.list(cache_url))) == CHUNK_COUNT
+
+        reload_other_weights(model)
+        new_tokens, cached_tokens = generate()
+        assert new_tokens != tokens and cached_tokens == 0
+        wait_until("the new chunks to be saved", lambda: chunks("save", "ok") == 2 * CHUNK_COUNT)
+        assert generate() == (new_tokens, CACHED_TOKENS)
+
+
+START_WITH_MLA = """
+import json, sys, transformers
+from vllm import LLM
+sizes = {"hidden_size": 128, "intermediate_size": 128, "vocab_size": 64, "num_hidden_layers": 1, "first_k_dense_replace": 1}
+sizes |= {"num_attention_heads": 2, "num_key_value_heads": 2, "q_lora_rank": None, "n_routed_experts": 2, "num_experts_per_tok": 1}
+transformers.AutoModelForCausalLM.from_config(transformers.AutoConfig.for_model("deepseek_v2", **sizes)).save_pretrained(sys.argv[2])
+small = {"enforce_eager": True, "max_model_len": 640, "max_num_seqs": 2, "kv_cache_memory_bytes": 4 << 20, "dtype": "float32"}
+LLM(sys.argv[2], kv_transfer_config=json.loads(sys.argv[1]), gpu_memory_utilization=0.05, skip_tokenizer_init=True, **small)
+"""
+
+
+def test_mla_is_refused_on_a_cpu_for_which_vllm_turns_off_prefix_caching(cache_url, variables, tmp_path):  # noqa: F811
+    """A CPU with AMX would have another backend."""
+    script = f"import torch; torch.cpu._is_amx_tile_supported = lambda: False{START_WITH_MLA}"
+    command = ["env", "python", "-c", script, transfer_config({"url": cache_url, **NO_TIMEOUTS}), tmp_path]
+    assert "vLLM turns off prefix caching" in subprocess.run(command, env=variables, text=True, capture_output=True).stderr
 
 
 OUTPUTS_OF_MODELS = """

@@ -5,6 +5,7 @@ import json
 
 import pytest
 import torch
+from file_times import engine_start
 from manual import commands
 from model_configs import model_folder
 from sglang.srt.arg_groups.lora_hook import check_lora_server_args
@@ -126,6 +127,24 @@ def test_other_weights_and_arguments_miss(attach, tmp_path, request):
     assert [variant for variant in variants if server(**variant).batch_exists(KEYS)] == []
     model_folder(tmp_path, weights=b"tuned")
     assert server().batch_exists(KEYS) == 0
+
+
+def test_weights_that_were_replaced_during_the_start_are_not_shared(attach, tmp_path, request, monkeypatch):
+    def scheduler(started_ns):
+        monkeypatch.setattr("psutil.Process.create_time", lambda _: started_ns / 1e9)
+        get_context().set_server_args(ServerArgs(model_path=str(tmp_path), device="cpu"))
+        # `publish` would import the kernels.
+        get_context()._publish_role = "scheduler"
+        return attach()
+
+    request.addfinalizer(reset_context)
+    model_folder(tmp_path)
+    before = engine_start(tmp_path)
+    model_folder(tmp_path, weights=b"tuned")
+    after = engine_start(tmp_path)
+    for started_ns, hits in ((before, 0), (after, 4)):
+        assert scheduler(started_ns).batch_set_v1(KEYS, slots(0, 4)) == [True] * 4
+        assert scheduler(after).batch_exists(KEYS) == hits
 
 
 def test_a_server_that_chooses_another_backend_or_packing_misses(attach, tmp_path, request, monkeypatch):

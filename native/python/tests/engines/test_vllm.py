@@ -15,6 +15,7 @@ import torch
 import vllm.config
 import vllm.envs
 import yaml
+from file_times import engine_start
 from local_cluster import ROOT, wait_until
 from machines import check_only_equal_machines_share
 from manual import commands, examples
@@ -189,6 +190,25 @@ def test_other_weights_at_the_same_path_miss(options, tmp_path):
         first.store(4)
     assert hit_count(options, model=model) == 4
     assert hit_count(options, model=model_folder(tmp_path, weights=b"tuned")) == 0
+
+
+@pytest.mark.parametrize("replaced", ["model", "draft"])
+def test_weights_that_were_replaced_during_the_start_are_not_shared(options, tmp_path, replaced):
+    def configured():
+        engine = vllm_config(str(tmp_path / "model"))
+        engine.speculative_config = SimpleNamespace(draft_model_config=vllm_config(str(tmp_path / "draft")).model_config)
+        engine.instance_id = f"{engine_start(tmp_path)}_dp1"
+        return engine
+
+    for name in ("model", "draft"):
+        (tmp_path / name).mkdir()
+        model_folder(tmp_path / name)
+    overtaken = configured()
+    model_folder(tmp_path / replaced, weights=b"tuned")
+    for engine, hits in ((overtaken, 0), (configured(), 4)):
+        with Scheduler(TIER | options, vllm_config=engine) as first:
+            first.store(4)
+        assert hit_count(options, vllm_config=configured()) == hits
 
 
 def test_other_weights_of_an_adapter_at_the_same_path_miss(options, tmp_path):

@@ -3,7 +3,7 @@
 import json
 
 import torch
-from safetensors.torch import save_file
+from safetensors.torch import load_file, save_file
 from tokenizers import Tokenizer, models, pre_tokenizers
 
 WIDTH, WORDS = 128, 64
@@ -62,4 +62,13 @@ def gptq_model(folder):
 def two_rank_model(folder):
     """Its two heads can be divided between ranks, and its outputs depend on the whole of a long prompt."""
     _llama(folder, lambda: {"weight": torch.randn(WIDTH, WIDTH).bfloat16() / 4}, max_position_embeddings=1024)
+    return folder
+
+
+def one_head_model(folder):
+    """Both heads of its queries attend to the same keys and values, so two ranks hold the same KV cache."""
+    weights = load_file(two_rank_model(folder) / "model.safetensors")
+    halves = {name: tensor[: WIDTH // 2].clone() for name, tensor in weights.items() if "k_proj" in name or "v_proj" in name}
+    save_file({name: tensor.clone() for name, tensor in (weights | halves).items()}, folder / "model.safetensors", {"format": "pt"})
+    _write_json(folder / "config.json", json.loads((folder / "config.json").read_text()) | {"num_key_value_heads": 1})
     return folder

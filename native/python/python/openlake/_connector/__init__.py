@@ -1,6 +1,6 @@
 """The parts of `openlake.vllm_connector`. Imports point left:
 
-    messages, options <- plan, refusals, metrics, paged_cache <- scheduler, worker
+    chunk_store, messages, options, prefix_caching, reloads, replicas <- plan, refusals, metrics, paged_cache <- scheduler, worker
 
 Three rules exclude the usual faults of a connector:
 

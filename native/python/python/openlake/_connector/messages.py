@@ -1,4 +1,7 @@
-"""What the scheduler and the workers tell each other. A chunk is a fixed number of consecutive blocks, and one object for each rank."""
+"""What the scheduler and the workers tell each other.
+
+A chunk is a fixed number of consecutive blocks. It is one object for each group of ranks that hold the same values.
+"""
 
 from dataclasses import dataclass, field
 from typing import NamedTuple
@@ -24,12 +27,16 @@ class Save(NamedTuple):
     block_ids: list[int]
     # Otherwise the worker asks the bucket first.
     is_missing: bool
+    # The number of one rank from each group.
+    uploaders: tuple[int, ...]
 
 
 @dataclass
 class Rank(KVConnectorHandshakeMetadata):
     """From each worker at the start. Only a worker knows the attention backend and the layout that the engine chose."""
 
+    number: int
+    # The same for the ranks of a group.
     prefix: str
     chunk_blocks: int
 
@@ -44,13 +51,17 @@ class Step(KVConnectorMetadata):
     cancelled_ids: list[str] = field(default_factory=list)
     loads: list[Load] = field(default_factory=list)
     saves: list[Save] = field(default_factory=list)
+    # Part of all keys of the step. It changes whenever the weights may have.
+    generation: str = ""
 
 
 @dataclass
-class EndedSaves(KVConnectorWorkerMetadata):
-    """From the workers: how many chunks they have stored or given up."""
+class Report(KVConnectorWorkerMetadata):
+    """From the workers."""
 
-    count: int
+    # The chunks that they have stored or given up.
+    ended_saves: int
+    has_reloaded_weights: bool
 
-    def aggregate(self, other: "EndedSaves") -> "EndedSaves":
-        return EndedSaves(self.count + other.count)
+    def aggregate(self, other: "Report") -> "Report":
+        return Report(self.ended_saves + other.ended_saves, self.has_reloaded_weights or other.has_reloaded_weights)

@@ -1,14 +1,18 @@
 """Decides which chunks a request names, loads and saves. It does no I/O and keeps no state."""
 
 import hashlib
-from collections.abc import Sequence
+import zlib
+from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from .._kv.blocks import leading_hits
-from .messages import Load, Save
+from .messages import Load, Rank, Save
 
 Presence = bool | None
 """Whether the bucket has a chunk for all ranks. None if that is not known."""
+
+Groups = Sequence[Sequence[Rank]]
+"""The ranks of an engine, by the objects that they share."""
 
 
 class Geometry(NamedTuple):
@@ -28,6 +32,18 @@ class Batch(NamedTuple):
     keys: list[str]
     skipped_blocks: int
     block_ids: list[int]
+
+
+def group_ranks(ranks: Iterable[Rank]) -> Groups:
+    groups: dict[str, list[Rank]] = {}
+    for rank in sorted(ranks, key=lambda rank: rank.number):
+        groups.setdefault(rank.prefix, []).append(rank)
+    return list(groups.values())
+
+
+def choose_uploaders(groups: Groups, key: str) -> tuple[int, ...]:
+    """By the key, which spreads the work, and lets a rank recognize a save that it has in flight."""
+    return tuple(group[zlib.crc32(key.encode()) % len(group)].number for group in groups)
 
 
 def chunk_keys(geometry: Geometry, scope: str, block_hashes: Sequence[bytes], prompt_tokens: int) -> list[str]:
@@ -52,9 +68,14 @@ def plan_load(geometry: Geometry, request_id: str, keys: list[str], table: list[
     return Load(request_id, keys[first_chunk : -(-end // geometry.chunk_blocks)], skipped_blocks, table[first:end], null_blocks == 0)
 
 
-def plan_saves(geometry: Geometry, keys: list[str], present: Sequence[Presence], table: list[int], chunks: Sequence[int]) -> list[Save]:
-    size = geometry.chunk_blocks
-    saves = [Save(keys[index], table[index * size : (index + 1) * size], present[index] is False) for index in chunks]
+def plan_saves(
+    geometry: Geometry, groups: Groups, keys: list[str], present: Sequence[Presence], table: list[int], chunks: Sequence[int]
+) -> list[Save]:
+    def save_of(index: int) -> Save:
+        block_ids = table[index * geometry.chunk_blocks : (index + 1) * geometry.chunk_blocks]
+        return Save(keys[index], block_ids, present[index] is False, choose_uploaders(groups, keys[index]))
+
+    saves = map(save_of, chunks)
     return [save for save in saves if geometry.null_block_id not in save.block_ids]
 
 

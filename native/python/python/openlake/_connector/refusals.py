@@ -8,6 +8,7 @@ from vllm.v1.core.kv_cache_utils import resolve_none_hash_seed
 from vllm.v1.core.single_type_kv_cache_manager import FullAttentionManager, SlidingWindowManager
 
 from .._client import Client
+from . import prefix_caching
 from .messages import Rank
 
 # The transport `auto` uses RDMA only from this size.
@@ -33,6 +34,16 @@ def check_settings(config: Any) -> None:
         _refuse(config, problem, "sha256, or the same PYTHONHASHSEED for all replicas")
 
 
+def check_prefix_caching(config: Any) -> None:
+    if prefix_caching.is_forbidden_by_settings(config):
+        _refuse(config, "vLLM turns off prefix caching for it on this platform", "a model and a platform that support prefix caching")
+
+
+def check_backends(config: Any, layers: Collection[Any]) -> None:
+    if prefix_caching.is_forbidden_by_backends(layers):
+        _refuse(config, "with VLLM_BATCH_INVARIANT, vLLM turns off prefix caching for its attention backend", "another backend")
+
+
 def check_cache(config: Any, manager: Any) -> None:
     """vLLM merges full and sliding-window attention into one group, because the connector does not declare `SupportsHMA`."""
     kinds = [type(each) for each in manager.coordinator.single_type_managers]
@@ -46,7 +57,7 @@ def check_cache(config: Any, manager: Any) -> None:
 
 
 def check_ranks(config: Any, ranks: Collection[Rank]) -> None:
-    count, expected = len({rank.prefix for rank in ranks}), config.parallel_config.world_size
+    count, expected = len({rank.number for rank in ranks}), config.parallel_config.world_size
     if count != expected:
         problem = f"{count} of {expected} workers report to the scheduler, as with prefill context parallelism or an external launcher"
         _refuse(config, problem, "all of them")

@@ -9,10 +9,11 @@ from dataclasses import dataclass
 from typing import Any
 
 from .._kv.blocks import BlockStore
+from .._kv.fingerprint import fingerprint
 from .._kv.lora import LoraAdapters
 from .._kv.vllm_settings import identifies_media
 from . import plan, refusals
-from .messages import Rank, Save, Step
+from .messages import Rank, Report, Save, Step
 from .metrics import Recorder
 from .options import Options
 
@@ -67,12 +68,17 @@ class SchedulerSide:
             _log.warning("requests with images, audio or video share no KV cache: enable prefix caching or the multimodal processor cache")
 
     def bind(self, manager: Any) -> None:
+        refusals.check_prefix_caching(self._config)
         refusals.check_cache(self._config, manager)
         self._manager = manager
 
     def set_ranks(self, ranks: Collection[Rank]) -> None:
         refusals.check_ranks(self._config, ranks)
-        self._ranks, pool = list(ranks), self._manager.block_pool
+        self._groups, pool = plan.group_ranks(ranks), self._manager.block_pool
+        # One of each group, which names its objects.
+        self._ranks = [group[0] for group in self._groups]
+        # The values of a rank also depend on the weights of the others, whose machines may have other files.
+        self._engine = fingerprint([rank.prefix for rank in self._ranks])
         self._geometry = plan.Geometry(pool.hash_block_size, self._ranks[0].chunk_blocks, pool.null_block.block_id)
 
     def add(self, request: Any) -> None:
@@ -128,8 +134,14 @@ class SchedulerSide:
             if (tracked := self._requests.get(request_id)) is not None and tracked.lookup is not None:
                 self._step.saves += self._saves(request_id, tracked.lookup, tracked.request.num_computed_tokens + count)
         step, self._step = self._step, Step()
-        self.pending_saves += len(step.saves) * len(self._ranks)
+        step.generation = self._generation
+        self.pending_saves += sum(len(save.uploaders) for save in step.saves)
         return step
+
+    def receive(self, report: Report) -> None:
+        self.pending_saves -= report.ended_saves
+        if report.has_reloaded_weights:
+            self.reset("the weights were reloaded")
 
     def remove(self, request_id: str) -> None:
         if (tracked := self._requests.pop(request_id, None)) is None:
@@ -139,9 +151,9 @@ class SchedulerSide:
         if self._loading.pop(request_id, None) is not None:
             self._step.cancelled_ids.append(request_id)
 
-    def reset(self) -> None:
-        """vLLM resets its caches when the weights may change, and does not say to what. Other replicas still need the bucket's chunks."""
-        _log.warning("the KV cache was reset, so this engine shares no chunks with others until it restarts")
+    def reset(self, cause: str) -> None:
+        """The weights may have changed, and vLLM does not say to what. Other replicas still need the bucket's chunks."""
+        _log.warning("%s, so this engine shares no chunks with others until it restarts", cause)
         self._generation = uuid.uuid4().hex
         for tracked in self._requests.values():
             tracked.lookup = None
@@ -153,8 +165,8 @@ class SchedulerSide:
         return bool(self._config.cache_config.enable_prefix_caching) and any(key in keys for keys in self._loading.values())
 
     def _start_lookup(self, tracked: _Tracked) -> _Lookup:
-        request = tracked.request
-        keys = plan.chunk_keys(self._geometry, f"{self._generation}/{tracked.adapter}", request.block_hashes, request.num_prompt_tokens)
+        request, scope = tracked.request, f"{self._engine}/{self._generation}/{tracked.adapter}"
+        keys = plan.chunk_keys(self._geometry, scope, request.block_hashes, request.num_prompt_tokens)
         if not keys:
             return _Lookup(keys, Future(), time.monotonic(), present=[])
         return _Lookup(keys, self._lookups.submit(self._exist_for_all_ranks, keys), time.monotonic())
@@ -190,7 +202,7 @@ class SchedulerSide:
         lookup.next_chunk = end
         if not chunks:
             return []
-        saves = plan.plan_saves(self._geometry, lookup.keys, present, self._manager.get_block_ids(request_id)[0], chunks)
+        saves = plan.plan_saves(self._geometry, self._groups, lookup.keys, present, self._manager.get_block_ids(request_id)[0], chunks)
         if len(self._saved_at) >= _MAX_REMEMBERED_SAVES:
             self._saved_at.clear()
         self._saved_at.update(dict.fromkeys((save.key for save in saves), time.monotonic()))

@@ -13,16 +13,19 @@ import torch
 from .._kv.blocks import BlockStore, leading_hits
 from .._kv.fingerprint import fields_of, fingerprint
 from .._kv.vllm_settings import describe_worker
-from . import plan
-from .messages import Load, Rank, Save, Step
+from .._threads import thread_initializer
+from . import plan, refusals
+from .messages import Load, Rank, Report, Save, Step
 from .metrics import Recorder
 from .options import Options
 from .paged_cache import PagedCache, describe_layout
+from .reloads import ReloadWatch
+from .replicas import count_replicas
 
 _log = logging.getLogger("openlake")
 
 # Of the keys and the objects. Engines with different formats share nothing.
-_FORMAT = 1
+_FORMAT = 2
 # A GPU needs this much free memory during a copy, or that of one chunk. It is far less than the activations of a step.
 _MAX_BATCH_BYTES = 128 << 20
 # In each direction. They only wait for the threads of BlockStore.
@@ -55,7 +58,9 @@ class EndedLoads:
 def _describe_backend(layer: Any) -> dict[str, object]:
     """On a CPU, `isa` selects how one backend packs the same shape."""
     kinds = [layer.get_attn_backend(), type(getattr(layer, "impl", None))]
-    return {"kinds": [f"{kind.__module__}.{kind.__qualname__}" for kind in kinds], **fields_of(layer, ("isa", "kv_cache_dtype"))}
+    # The values of a quantized cache are relative to these, and each rank may have its own.
+    scales = {name: scale.tolist() for name, scale in fields_of(layer, ("_k_scale", "_v_scale")).items() if isinstance(scale, torch.Tensor)}
+    return {"kinds": [f"{kind.__module__}.{kind.__qualname__}" for kind in kinds], **fields_of(layer, ("isa", "kv_cache_dtype")), **scales}
 
 
 class WorkerSide:
@@ -64,14 +69,15 @@ class WorkerSide:
     def __init__(self, config: Any, options: Options, store: BlockStore, recorder: Recorder) -> None:
         self._config, self._options, self._store, self._recorder = config, options, store, recorder
         self._chunk_blocks = -(-options.chunk_tokens // config.cache_config.block_size)
-        self._downloads = ThreadPoolExecutor(_PARALLEL_BATCHES, "openlake-load")
-        self._uploads = ThreadPoolExecutor(_PARALLEL_BATCHES, "openlake-save")
+        self._downloads = ThreadPoolExecutor(_PARALLEL_BATCHES, "openlake-load", thread_initializer())
+        self._uploads = ThreadPoolExecutor(_PARALLEL_BATCHES, "openlake-save", thread_initializer())
         self._loading: dict[str, _Loading] = {}
         # Downloads of loads that have ended. Their buffers count until the network has let go of them.
         self._abandoned: list[_Transfer] = []
         self._saving: list[_Transfer] = []
         self._ended_loads = EndedLoads()
         self._ended_saves = 0
+        self._reloads = ReloadWatch([])
 
     def register(self, layers: Mapping[str, torch.Tensor], block_count: int) -> None:
         self._cache = PagedCache(layers, block_count)
@@ -84,22 +90,30 @@ class WorkerSide:
         self._max_load_chunks, self._max_save_chunks = (limit // self._chunk_bytes for limit in limits.values())
         self._batch_chunks = max(min(_MAX_BATCH_BYTES // self._chunk_bytes, self._max_load_chunks), 1)
 
-    def identify(self) -> Rank:
+    def identify(self, cache_config: Any) -> Rank:
         """vLLM asks after the warm-up, when every backend has made its choices."""
         modules = self._config.compilation_config.static_forward_context
-        backends = {name: _describe_backend(modules[name]) for name in self._layouts if name in modules}
-        rank = self._config.parallel_config.rank
-        prefix = fingerprint([_FORMAT, describe_worker(self._config), rank, self._chunk_blocks, self._layouts, backends])
-        self._rank = Rank(prefix, self._chunk_blocks)
+        layers = {name: modules[name] for name in self._layouts if name in modules}
+        refusals.check_backends(self._config, layers.values())
+        self._reloads = ReloadWatch(layers.values())
+        backends = {name: _describe_backend(layer) for name, layer in layers.items()}
+        number = self._config.parallel_config.rank
+        replicas = count_replicas(self._config, cache_config, [layers.get(name) for name in self._layouts])
+        first_of_group = number - number % replicas
+        prefix = fingerprint([_FORMAT, describe_worker(self._config), first_of_group, self._chunk_blocks, self._layouts, backends])
+        self._rank = Rank(number, prefix, self._chunk_blocks)
         return self._rank
 
     def start_loads(self, step: Step) -> None:
+        is_stale = self._reloads.is_stale(step.generation)
         for request_id in step.cancelled_ids:
             if request_id in self._loading:
                 self._end_load(self._loading[request_id], "cancelled")
         for load in step.loads:
             batches = deque(plan.split_load(load, self._chunk_blocks, self._batch_chunks))
             self._loading[load.request_id] = _Loading(load, time.monotonic() + self._options.load_timeout_seconds, batches)
+            if is_stale:
+                self._end_load(self._loading[load.request_id], "failed")
 
     def advance_loads(self) -> EndedLoads:
         """Each load ends exactly once, and nothing writes to its blocks afterwards."""
@@ -114,11 +128,13 @@ class WorkerSide:
     def start_saves(self, step: Step) -> None:
         """After the step's forward pass. What exceeds the limit is dropped, and a later request with that prefix saves it."""
         self._collect_saves()
-        if not step.saves:
+        saves = [save for save in step.saves if self._rank.number in save.uploaders]
+        if not saves:
             return
         pending = {key for transfer in self._saving for key in transfer.keys}
-        wanted = [save for save in step.saves if save.key not in pending]
-        room = self._max_save_chunks - sum(len(transfer.keys) for transfer in self._saving) if self._store.is_available() else 0
+        wanted = [save for save in saves if save.key not in pending]
+        may_save = self._store.is_available() and not self._reloads.is_stale(step.generation)
+        room = self._max_save_chunks - sum(len(transfer.keys) for transfer in self._saving) if may_save else 0
         admitted, started = wanted[:room], 0
         try:
             for first in range(0, len(admitted), self._batch_chunks):
@@ -126,11 +142,12 @@ class WorkerSide:
         except torch.OutOfMemoryError as error:
             _log.warning("no memory to save a part of the KV cache: %s", error)
         self._recorder.add(len(wanted) - started, "chunks", "save", "dropped")
-        self._ended_saves += len(step.saves) - started
+        self._ended_saves += len(saves) - started
 
-    def take_ended_saves(self) -> int:
-        count, self._ended_saves = self._ended_saves, 0
-        return count
+    def take_report(self) -> Report | None:
+        report = Report(self._ended_saves, self._reloads.take_reload())
+        self._ended_saves = 0
+        return report if report.ended_saves or report.has_reloaded_weights else None
 
     def close(self) -> None:
         self._downloads.shutdown(cancel_futures=True)

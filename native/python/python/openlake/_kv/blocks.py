@@ -14,6 +14,7 @@ from typing import Any, NoReturn, TypeVar
 from .._buffers import Buffer
 from .._client import Client
 from .._errors import OpenLakeError
+from .._threads import thread_initializer
 
 _log = logging.getLogger("openlake")
 _Result = TypeVar("_Result")
@@ -250,8 +251,12 @@ class BlockStore:
         return True
 
     def _parallel(self, pool: ThreadPoolExecutor, operation: Callable[..., bool], calls: Iterable[tuple[object, ...]]) -> list[bool]:
+        # For each batch, because a store may be older than its caller's choice of a GPU or a stream.
+        select_device = thread_initializer()
+
         def attempt(arguments: tuple[object, ...]) -> bool:
             try:
+                select_device()
                 return self.is_available() and operation(*arguments)
             except Exception as error:
                 self._report(error)

@@ -95,13 +95,17 @@ def identifies_media(config: Any) -> bool:
     return bool(media is None or media.mm_processor_cache_gb != 0 or config.cache_config.enable_prefix_caching)
 
 
+def models_of(config: Any) -> list[Any]:
+    draft = getattr(config.speculative_config, "draft_model_config", None)
+    return [model for model in (config.model_config, draft) if model is not None]
+
+
 def describe_engine(config: Any) -> dict[str, object]:
     """All but the parallelism, across which some layouts can be shared."""
-    draft = getattr(config.speculative_config, "draft_model_config", None)
     return {
         # A release may arrange a block differently under the same name of a layout.
         "version": getattr(sys.modules.get("vllm"), "__version__", None),
-        "models": [_describe_model(model) for model in (config.model_config, draft) if model is not None],
+        "models": [_describe_model(model, _started_ns(config)) for model in models_of(config)],
         "has_random_weights": config.load_config.load_format == "dummy",
         **{section: fields_of(getattr(config, section, None), names) for section, names in _FIELDS.items()},
     }
@@ -137,9 +141,15 @@ def describe_worker(config: Any) -> dict[str, object]:
     }
 
 
-def _describe_model(model: Any) -> dict[str, object]:
+def _started_ns(config: Any) -> int | None:
+    """vLLM names an engine after the time at which it was configured, before any worker exists. It may append a data-parallel rank."""
+    digits = str(config.instance_id).partition("_")[0]
+    return int(digits) if digits.isdigit() else None
+
+
+def _describe_model(model: Any, started_ns: int | None) -> dict[str, object]:
     return {
-        **describe_model(model.model, model.hf_config, model.revision),
+        **describe_model(model.model, model.hf_config, model.revision, started_ns),
         **fields_of(model, _MODEL_FIELDS),
         **fields_of(model.multimodal_config, _MULTIMODAL_FIELDS),
     }

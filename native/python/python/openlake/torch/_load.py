@@ -12,7 +12,7 @@ import torch
 import torch.distributed as dist
 
 from .. import Client
-from .._threads import Workers, in_parallel, result_of
+from .._threads import Workers, in_parallel, result_of, thread_initializer
 from ._exchange import ROUND_BYTES, exchange, fill, read_together, shared_elements
 from ._group import Ranks, joined
 from ._header import Header
@@ -20,7 +20,7 @@ from ._pretrained import unverified_buffers
 from ._process import client_or_default, progress_bar, staggered, warn
 from ._shards import find_files, find_tensors
 from ._slices import Selection, block_of
-from ._tensors import CPU, allocate, allocate_unpooled, batches, check_memory, check_target, is_plain, shared_groups, thread_initializer
+from ._tensors import CPU, allocate, allocate_unpooled, batches, check_memory, check_target, is_plain, shared_groups
 from ._transfer import Read, Stored
 
 # Of a tied weight that a file holds twice. Weights that were trained separately differ from their first elements on.

@@ -96,22 +96,6 @@ def on_device(device: torch.device) -> contextlib.AbstractContextManager[object]
     return torch.cuda.device(device) if device.type == "cuda" else contextlib.nullcontext()
 
 
-def thread_initializer(devices: Iterable[torch.device]) -> Callable[[], None] | None:
-    """For threads that work on tensors of these devices for the caller. A new thread has GPU 0 and the default streams.
-
-    PyTorch returns to a thread's device after a call for another one, which can create a CUDA context there. It also reuses a freed
-    tensor's memory on the stream that allocated it, without waiting for the kernels of other streams.
-    """
-    streams = [torch.cuda.current_stream(device) for device in dict.fromkeys(devices) if device.type == "cuda"]
-
-    def select() -> None:
-        for stream in streams:
-            torch.cuda.set_device(stream.device)
-            torch.cuda.set_stream(stream)
-
-    return select if streams else None
-
-
 def synchronize(tensors: Iterable[torch.Tensor]) -> None:
     """Waits for the caller's kernels, which may still use this memory. Transfers are not ordered on the caller's stream."""
     for device in {tensor.device for tensor in tensors if tensor.is_cuda}:

@@ -8,9 +8,9 @@ from dataclasses import dataclass
 import torch
 
 from .. import Client, ObjectInfo
-from .._threads import in_parallel
+from .._threads import in_parallel, thread_initializer
 from ._process import Progress, progress_bar, staggered
-from ._tensors import CPU, allocate, batches, bytes_of, copy_into, is_buffer, on_device, span_elements, synchronize, thread_initializer
+from ._tensors import CPU, allocate, batches, bytes_of, copy_into, is_buffer, on_device, span_elements, synchronize
 
 # Of each thread.
 _STAGING_BYTES = 64 << 20
