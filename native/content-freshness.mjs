@@ -26,9 +26,12 @@ export const EXTERNAL_INPUTS = {
   object: ['test/fixtures/placement.json'],
 };
 
-/** Every regular file below a folder, sorted, without cargo's own folder; a file is itself. */
+/** Python's sources and tests are in the folder of a crate, but cargo reads none of them. */
+const NOT_COMPILED = [join(workspace, 'python', 'python'), join(workspace, 'python', 'tests')];
+
+/** Every regular file below a folder, sorted, without cargo's own folder and Python's; a file is itself. */
 function filesBelow(folder) {
-  if (!existsSync(folder)) return [];
+  if (!existsSync(folder) || NOT_COMPILED.includes(folder)) return [];
   if (statSync(folder).isFile()) return [folder];
   const entries = readdirSync(folder, { withFileTypes: true }).toSorted((a, b) => (a.name < b.name ? -1 : 1));
   return entries.flatMap((entry) => {
@@ -67,6 +70,18 @@ function withDependents(changed, crates) {
     for (const [crate, manifest] of manifests) if (named.test(manifest)) stale.add(crate);
   }
   return stale;
+}
+
+/**
+ * A hash of the files of a crate, and of the crates that it depends on.
+ * @param {string} crate
+ */
+export function hashWithDependencies(crate) {
+  const { hashes } = readSources();
+  const crates = Object.keys(hashes).toSorted();
+  const used = crates.filter((other) => withDependents([other], crates).has(crate));
+  const text = used.map((other) => hashes[other]).join();
+  return createHash('sha256').update(text).digest('hex');
 }
 
 function subfolders(folder) {

@@ -5,6 +5,8 @@ on:
   workflow_dispatch:
 permissions:
   contents: read
+env:
+  CARGO_INCREMENTAL: "0"
 jobs:
   all:
     # The tools and images need about 100 GB of disk, which the standard runners lack.

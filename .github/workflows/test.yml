@@ -8,6 +8,8 @@ permissions:
 concurrency:
   group: test-${{ github.event.pull_request.number || github.sha }}
   cancel-in-progress: true
+env:
+  CARGO_INCREMENTAL: "0"
 jobs:
   linux:
     strategy:

@@ -110,6 +110,24 @@ test('a source that changes during a run costs only its crate and the dependents
   assert.deepEqual(kept(), [UNITS[0], UNITS[2]]);
 });
 
+test("the Python extension's hash follows its crates and its manifest, but no Python file and no other crate", async (context) => {
+  const workspace = mkdtempSync(join(tmpdir(), 'openlake-workspace-'));
+  context.after(() => rmSync(workspace, { recursive: true, force: true }));
+  const manifests = ['python', 'client', 'io', 'addon'].map((crate) => `${crate}/Cargo.toml`);
+  for (const file of ['Cargo.toml', 'Cargo.lock', 'content-freshness.mjs', ...manifests]) {
+    cpSync(join(import.meta.dirname, '../../native', file), join(workspace, file));
+  }
+  const copy = await import(join(workspace, 'content-freshness.mjs'));
+  const changesHash = (file: string): boolean => {
+    const before = copy.hashWithDependencies('python');
+    mkdirSync(dirname(join(workspace, file)), { recursive: true });
+    writeFileSync(join(workspace, file), 'changed');
+    return copy.hashWithDependencies('python') !== before;
+  };
+  for (const file of ['python/python/openlake/a.py', 'python/tests/test_a.py', 'addon/src/a.rs']) assert.ok(!changesHash(file), file);
+  for (const file of ['python/src/a.rs', 'python/pyproject.toml', 'io/src/a.rs', 'Cargo.lock']) assert.ok(changesHash(file), file);
+});
+
 test('what crates compile in is part of their content, and no path of a checkout is', () => {
   const root = join(import.meta.dirname, '../..');
   for (const file of globSync('native/*/{src,tests,examples,benches}/**/*.rs', { cwd: root })) {

@@ -49,7 +49,6 @@ export async function shareCargoTarget() {
   prune(name);
   process.env.CARGO_TARGET_DIR = target;
   process.env.OPENLAKE_TARGET_PREPARED = '1';
-  process.env.CARGO_INCREMENTAL = '0';
   const note = trustContent(target);
   return () => {
     note();

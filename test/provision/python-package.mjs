@@ -1,13 +1,17 @@
 /**
  * Builds the wheel of native/python, and unpacks it for its tests. The tools and PyTorch are in a cached environment that all checkouts
- * share, so the package itself goes to a folder of this checkout. Plain JavaScript, because the machine's own Node may be as old as 20.
+ * share, so the package itself goes to a folder of this checkout. While the extension's inputs are unchanged, only the Python files are
+ * copied there. Plain JavaScript, because the machine's own Node may be as old as 20.
  */
+import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { hashWithDependencies } from '../../native/content-freshness.mjs';
 import { run } from '../../operator/local/prepare.mjs';
 import { cachedFolder } from './cache.mjs';
 import { runIn } from './go-program.mjs';
+import { isCompiledFrom, noteInputs, replaceSources } from './installed-package.mjs';
 import { BOTO3, pythonFolder } from './python-clients.mjs';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
@@ -35,9 +39,14 @@ function makeEnvironment() {
   writeFileSync(join(environment, 'ready'), '');
 }
 
-const isMain = process.argv[1] === fileURLToPath(import.meta.url);
-if (isMain && !existsSync(join(environment, 'ready'))) makeEnvironment();
-if (isMain && process.argv[2] !== 'environment') {
+/** The crates' files include pyproject.toml, and the name of the environment stands for maturin's version. */
+function extensionInputs() {
+  const compiler = spawnSync('rustc', ['-vV'], { cwd: join(root, 'native'), encoding: 'utf8' }).stdout;
+  const settings = Object.entries(process.env).filter(([name]) => /RUSTFLAGS$|^CARGO_PROFILE_RELEASE_/.test(name));
+  return JSON.stringify({ crates: hashWithDependencies('python'), compiler, settings: settings, environment });
+}
+
+function installWheel() {
   rmSync(packageFolder, { recursive: true, force: true });
   const wheels = join(packageFolder, 'wheels');
   const build = ['build', '--release', '--locked', '--manifest-path', join(root, 'native', 'python', 'Cargo.toml'), '--out', wheels];
@@ -45,3 +54,18 @@ if (isMain && process.argv[2] !== 'environment') {
   const install = ['install', '--quiet', '--disable-pip-version-check', '--no-index', '--no-deps', '--target', packageFolder];
   run(pip, [...install, ...readdirSync(wheels).map((name) => join(wheels, name))]);
 }
+
+function installPackage() {
+  const inputs = extensionInputs();
+  if (isCompiledFrom(packageFolder, inputs)) {
+    replaceSources(join(packageFolder, 'openlake'), join(root, 'native', 'python', 'python', 'openlake'));
+    return;
+  }
+  installWheel();
+  // A file that was edited during the build may or may not be in the extension.
+  if (inputs === extensionInputs()) noteInputs(packageFolder, inputs);
+}
+
+const isMain = process.argv[1] === fileURLToPath(import.meta.url);
+if (isMain && !existsSync(join(environment, 'ready'))) makeEnvironment();
+if (isMain && process.argv[2] !== 'environment') installPackage();

@@ -155,6 +155,13 @@ test('Rust tests run by their file, a module or their own name', () => {
   assert.deepEqual(wordsOf('test/model/tests/set_change.rs'), ['test', '--manifest-path', 'test/model/Cargo.toml', '--test', 'set_change']);
 });
 
+test("a crate's unit tests compile only that crate when they run alone, and share the build of other jobs", () => {
+  const drive = 'native/drive/src/lib.rs';
+  assert.deepEqual(wordsOf(drive), ['test', '--manifest-path', 'native/Cargo.toml', '--package', 'openlake-drive', '--lib']);
+  assert.deepEqual(select(drive)[0]?.needs, ['crates']);
+  assert.deepEqual(select(drive, 'native/drive/tests/memory.rs')[0]?.needs, ['rust tests', 'drive tests']);
+});
+
 test('a name that matches nothing or several tests is refused, with the alternatives', () => {
   assert.match(problemOf('no-such-thing'), /^No test, suite or stage is named 'no-such-thing'\. Suites: quick, .*Stages: types, /);
   assert.deepEqual(problemOf('whole-path').split('\n'), [

@@ -1,6 +1,6 @@
 /** The jobs that the words of a command line select. */
 import type { Job } from './job.ts';
-import { singleTest } from './single-test.ts';
+import { runAlone, singleTest } from './single-test.ts';
 
 const isStandard = ({ suite }: Job): boolean => suite === 'quick' || suite === 'standard';
 
@@ -37,6 +37,7 @@ export function selectJobs(
     }
     for (const job of found) selected.set(job.name, job);
   }
+  if (selected.size === 1) return [...selected.values()].map(runAlone);
   const position = ({ name }: Job): number => jobs.findIndex((job) => job.name === name);
   return [...selected.values()].toSorted((a, b) => position(a) - position(b));
 }

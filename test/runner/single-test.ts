@@ -68,6 +68,16 @@ function cargoTest({ path, only }: Found): readonly string[] {
   return ['cargo', 'test', '--manifest-path', `${workspace}/Cargo.toml`, ...crateWords, ...target, ...(filter === '' ? [] : [filter])];
 }
 
+function cargoJob(found: Found): Job {
+  const how = { command: cargoTest(found), usesAllCores: true, needs: ['crates'], uses: ['libfabric'] } as const;
+  return { name: found.only ?? found.path, stage: 'rust', suite: 'quick', ...how };
+}
+
+/** A job as it runs when no other does. A crate's unit tests then do not wait for the crates that depend on it to compile. */
+export function runAlone(job: Job): Job {
+  return job.name.endsWith('/src/lib.rs') ? cargoJob({ path: job.name }) : job;
+}
+
 /** The job of the one test that a name means; none if nothing matches. A Rust test compiles only its own target. */
 export function singleTest(name: string, jobs: readonly Job[]): readonly Job[] | { readonly problem: string } {
   const found = findTests(name);
@@ -86,6 +96,5 @@ export function singleTest(name: string, jobs: readonly Job[]): readonly Job[] |
   }
   const own = first.only === undefined ? jobs.find((job) => job.name === first.path) : undefined;
   if (own !== undefined) return [own];
-  const how = { command: cargoTest(first), usesAllCores: true, needs: ['crates'], uses: ['libfabric'] } as const;
-  return [{ name: first.only ?? first.path, stage: 'rust', suite: 'quick', ...how }];
+  return [cargoJob(first)];
 }
