@@ -102,7 +102,7 @@ export const OUTSIDE_OF_SHARES: readonly string[] = [
   'tsconfig.json',
   'native/rustfmt.toml',
   // Every run of CI uses or tests these.
-  ...below('test', 'architecture', 'fixtures', 'provision', 'runner', 'support', 'run.ts', 'shares.ts', 'stages.ts', 'suites.ts'),
+  ...below('test', 'architecture', 'fixtures', 'lint', 'provision', 'runner', 'support', 'run.ts', 'shares.ts', 'stages.ts', 'suites.ts'),
   // Only the release gate does.
   'Dockerfile.*',
   ...below('test', 'gitops', 'nodes', 'release'),

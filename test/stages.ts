@@ -1,6 +1,7 @@
 /** Every job of a test run, by stage: its command and its needs. suites.ts decides when it runs. */
 import { basename, join } from 'node:path';
 import { readSource, root, sourceFiles } from './architecture/sources.ts';
+import { checkedShellScripts } from './lint/checked-files.ts';
 import { actionlint } from './provision/actionlint.mjs';
 import { sdkClientFolder } from './provision/bench-client.mjs';
 import { cpuEngineFolder, cpuSglangFolder } from './provision/cpu-engine.mjs';
@@ -68,6 +69,7 @@ function checks(): readonly Defined[] {
       'tsc for the console': [bin('tsc'), '--noEmit', '-p', 'node/console/app'],
       // As an installed package runs, on older versions of Node too.
       'tsc for the package': [bin('tsc'), '--noEmit', '-p', 'operator/cli/package.tsconfig.json'],
+      'tsc for JavaScript': [process.execPath, 'test/lint/javascript-types.ts'],
     }),
     ...commands(check('lint'), { oxlint: [bin('oxlint'), '--type-aware', '--deny-warnings', '.'] }),
     ...commands(check('format'), { biome: [bin('biome'), 'check', '.'] }),
@@ -360,10 +362,7 @@ export function allJobs(): readonly Job[] {
   return [
     ...checks(),
     ...commands({ stage: 'python lint', needs: ['python'] }, { ruff }),
-    ...commands(
-      { stage: 'shell lint', needs: ['shellcheck'] },
-      { shellcheck: ['shellcheck', '.ci/run', ...sourceFiles(/^(test\/(provision|macos)|helm)\/.*\.sh$/)] },
-    ),
+    ...commands({ stage: 'shell lint', needs: ['shellcheck'] }, { shellcheck: ['shellcheck', ...checkedShellScripts()] }),
     ...commands({ stage: 'workflow lint', needs: ['actionlint'] }, { actionlint: [actionlint.path] }),
     ...commands({ stage: 'go lint', needs: ['go', 'bench client'] }, { 'go vet': ['sh', '-c', GO_LINT, sdkClientFolder] }),
     ...compiling(),
