@@ -138,7 +138,8 @@ test('every file and folder that the pages for developers name exists', () => {
   const isThere = (end: RegExp): boolean => files.some((file) => end.test(file));
   /** Made by builds and by tests that fail. */
   const made = /^(native\/target|proptest-regressions|node_modules\/.*)$/;
-  const missing = ['ARCHITECTURE.md', 'CONTRIBUTING.md', 'docs/internals/protocol.md'].flatMap((page) => {
+  const internals = ['protocol', 'tests', 'common-changes'].map((name) => `docs/internals/${name}.md`);
+  const missing = ['ARCHITECTURE.md', 'CONTRIBUTING.md', ...internals].flatMap((page) => {
     const words = [...readSource(page).matchAll(/`([\w*][\w*./-]*)`/g)].map(([, word = '']) => word.replace(/\/$/, ''));
     const paths = words.filter((word) => /\/|\.(rs|ts|mjs|md|ya?ml|toml)$/.test(word) && !made.test(word));
     assert.ok(paths.length > 15, `${page}: found only ${paths.join(', ')}`);

@@ -5,7 +5,7 @@ import threads from 'node:worker_threads';
 
 const refuse = (): never => {
   throw new Error(
-    'A unit test starts no process and no thread, and does not load the data plane: call the file NAME.process.test.ts (CONTRIBUTING.md, "Where to add a test").',
+    'A unit test starts no process and no thread, and does not load the data plane: call the file NAME.process.test.ts (docs/internals/tests.md, "Where to add a test").',
   );
 };
 

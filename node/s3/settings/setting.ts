@@ -1,4 +1,4 @@
-/** What every bucket setting is built from. CONTRIBUTING.md, "Add a bucket setting", has the steps. */
+/** What every bucket setting is built from. docs/internals/common-changes.md, "Add a bucket setting", has the steps. */
 import { EngineError, LOST_RACE } from '../../engine/errors.ts';
 import type { BucketSettings, Condition, Primitives } from '../../engine/primitives.ts';
 import { S3Error, type S3ErrorCode } from '../errors.ts';
