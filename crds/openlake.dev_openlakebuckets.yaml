@@ -194,6 +194,7 @@ spec:
                         enum:
                           - Enabled
                           - Disabled
+                        nullable: true
                         default: Enabled
                         description: "`Enabled` or `Disabled`. A disabled rule is not applied."
                       filter:
@@ -224,6 +225,7 @@ spec:
                             minimum: 1
                             description: Matches objects smaller than this, in bytes.
                         x-kubernetes-preserve-unknown-fields: true
+                        nullable: true
                         default: {}
                       expiration:
                         type: object

@@ -254,6 +254,7 @@ spec:
                         enum:
                           - Enabled
                           - Disabled
+                        nullable: true
                         default: Enabled
                         description: "`Enabled` or `Disabled`. A disabled rule is not applied."
                       filter:
@@ -284,6 +285,7 @@ spec:
                             minimum: 1
                             description: Matches objects smaller than this, in bytes.
                         x-kubernetes-preserve-unknown-fields: true
+                        nullable: true
                         default: {}
                       expiration:
                         type: object
@@ -1567,6 +1569,7 @@ spec:
                             required:
                               - key
                               - operator
+                          nullable: true
                           maxItems: 16
                       x-kubernetes-preserve-unknown-fields: true
                       description: "Label selector for namespaces. Used with `from: Selector`."
@@ -1575,6 +1578,7 @@ spec:
                       enum:
                         - Allow
                         - Deny
+                      nullable: true
                       description: Whether other namespaces may use Object Lock in COMPLIANCE mode, which no administrator can override. Defaults to `Allow`. `Deny` does not remove a default retention that a bucket already has.
                   x-kubernetes-preserve-unknown-fields: true
                   default:

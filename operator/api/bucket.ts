@@ -37,6 +37,7 @@ const LifecycleRule = Type.Object(
   {
     id: Type.Optional(Type.String({ minLength: 1, maxLength: 255, description: 'Identifier of the rule.' })),
     status: Type.Enum(['Enabled', 'Disabled'], {
+      ...refusesNull,
       default: 'Enabled',
       description: '`Enabled` or `Disabled`. A disabled rule is not applied.',
     }),
@@ -53,7 +54,7 @@ const LifecycleRule = Type.Object(
           Type.Integer({ ...refusesNull, minimum: 1, description: 'Matches objects smaller than this, in bytes.' }),
         ),
       },
-      { ...guarded, default: {} },
+      { ...guarded, ...refusesNull, default: {} },
     ),
     expiration: Type.Optional(
       Type.Object(

@@ -251,6 +251,7 @@ export const SpecSchema = Type.Object(
         selector: Type.Optional(LabelSelector('Label selector for namespaces. Used with `from: Selector`.', guarded, refusesNull)),
         complianceLock: Type.Optional(
           Type.Enum(['Allow', 'Deny'], {
+            ...refusesNull,
             description:
               'Whether other namespaces may use Object Lock in COMPLIANCE mode, which no administrator can override. Defaults to ' +
               '`Allow`. `Deny` does not remove a default retention that a bucket already has.',

@@ -19,7 +19,7 @@ export const LabelSelector = (description: string, strictness: typeof closed = c
             },
             strictness,
           ),
-          { maxItems: 16 },
+          { ...labelOptions, maxItems: 16 },
         ),
       ),
     },

@@ -19,26 +19,32 @@ export const guarded = { additionalProperties: false, [PRESERVE]: true } as cons
  */
 export const refusesNull = { nullable: true } as const;
 
-type Schema = {
-  readonly properties?: Readonly<Record<string, Schema>>;
-  readonly additionalProperties?: Schema | boolean;
-  readonly items?: Schema;
+export type FieldSchema = {
+  readonly properties?: Readonly<Record<string, FieldSchema>>;
+  readonly additionalProperties?: FieldSchema | boolean;
+  readonly items?: FieldSchema;
   readonly nullable?: boolean;
+  readonly default?: unknown;
   readonly [PRESERVE]?: boolean;
 };
+
+/** Empty for an unknown field. */
+export function schemaOfField({ properties, additionalProperties }: FieldSchema, key: string): FieldSchema {
+  return properties?.[key] ?? (typeof additionalProperties === 'object' ? additionalProperties : {});
+}
 
 /** `known`: the value without the unknown fields of guarded objects, and without refused nulls. `unknown`: a problem for each of those. */
 type Split = { readonly known: unknown; readonly unknown: readonly Problem[] };
 
 /** `path` is that of the value, which need not be valid. */
 export function splitUnknown(schema: object, value: unknown, path: string): Split {
-  const { properties, additionalProperties, items, [PRESERVE]: isGuarded = false } = schema as Schema;
+  const { properties, items, [PRESERVE]: isGuarded = false } = schema as FieldSchema;
   if (items !== undefined && Array.isArray(value)) {
     const entries = value.map((entry, index) => splitUnknown(items, entry, `${path}[${index}]`));
     return { known: entries.map(({ known }) => known), unknown: entries.flatMap(({ unknown }) => unknown) };
   }
   if (!isObject(value)) return { known: value, unknown: [] };
-  const schemaOf = (key: string): Schema => properties?.[key] ?? (typeof additionalProperties === 'object' ? additionalProperties : {});
+  const schemaOf = (key: string): FieldSchema => schemaOfField(schema, key);
   // An object without declared fields, such as a policy, preserves all its fields because they are its content.
   const strangers = isGuarded && properties !== undefined ? Object.keys(value).filter((key) => !Object.hasOwn(properties, key)) : [];
   const nulls = Object.keys(value).filter((key) => value[key] === null && schemaOf(key).nullable === true);

@@ -5,8 +5,9 @@
  */
 import type { V1Secret } from '@kubernetes/client-node';
 import type { Problem } from '../../node/config/check.ts';
+import { specAsWritten } from '../api/applied-nulls.ts';
 import { type OpenLakeCluster, SpecSchema } from '../api/cluster.ts';
-import { splitUnknown } from '../api/unknown-fields.ts';
+import { splitUnknown, within } from '../api/unknown-fields.ts';
 import { hashOf } from '../desired/hash.ts';
 import { configSecretName } from '../desired/names.ts';
 import { decodeData } from '../kube/secret-data.ts';
@@ -68,9 +69,15 @@ export function digestOf({ cluster, connection }: FoundCluster): string {
 /** A resource from before some fields has none of them. */
 export const specOf = (cluster: OpenLakeCluster | undefined): Partial<OpenLakeCluster['spec']> => cluster?.spec ?? {};
 
-/** The unknown fields that the API server has preserved in a field of the spec. */
+/** A pass asks for each bucket, so each version of a cluster is searched only once. */
+const unknownFields = new WeakMap<OpenLakeCluster, readonly Problem[]>();
+
+/** The unknown fields and the refused nulls in a field of the spec. */
 export function unknownFieldsOf(cluster: OpenLakeCluster | undefined, field: 'allowedNamespaces' | 'rateLimits'): readonly Problem[] {
-  return splitUnknown(SpecSchema.properties[field], specOf(cluster)[field], `spec.${field}`).unknown;
+  if (cluster === undefined) return [];
+  const unknown = unknownFields.get(cluster) ?? splitUnknown(SpecSchema, specAsWritten(SpecSchema, cluster), 'spec').unknown;
+  unknownFields.set(cluster, unknown);
+  return within(unknown, `spec.${field}`);
 }
 
 /** Without those fields. */

@@ -1,6 +1,7 @@
 /** The buckets and users of a cluster as a pass sees them, and its outcome for each. Pure. */
 import type { KubernetesObject } from '@kubernetes/client-node';
 import { check, describeProblem, type Problem } from '../../node/config/check.ts';
+import { specAsWritten } from '../api/applied-nulls.ts';
 import { BucketSchema, type BucketSpec, type BucketStatus } from '../api/bucket.ts';
 import { GROUP } from '../api/cluster.ts';
 import type { ConditionType, Reason } from '../api/reasons.ts';
@@ -61,7 +62,7 @@ export function readMember(kind: Member['kind'], raw: KubernetesObject): Member 
   const [resource, finalizer] = [resources[`${kind}s`], `${GROUP}/${kind}`];
   const about = { apiVersion: resource.apiVersion, kind: resource.kind, metadata };
   const schema = kind === 'bucket' ? BucketSchema : UserSchema;
-  const split = splitUnknown(schema.properties.spec, written, 'spec');
+  const split = splitUnknown(schema.properties.spec, specAsWritten(schema.properties.spec, raw), 'spec');
   const { value, problems } = check(schema, { ...about, metadata: { name }, spec: split.known });
   const { spec } = value as Bucket;
   const member = {

@@ -133,11 +133,16 @@ function explainUndecided({ cluster, namespace }: Check): Finding {
   return no('NamespaceNotEnabled', mayExcludeMore(cluster) ? refused : unanswered);
 }
 
+/** Whether a condition says that the namespace lacks its label or its RoleBinding. */
+export function isLapse(condition: { readonly reason: string } | undefined): boolean {
+  return condition?.reason === 'NamespaceNotAllowed' || condition?.reason === 'NamespaceNotEnabled';
+}
+
 const conditionsOf = (members: readonly Member[]) => members.flatMap(({ status }) => status.conditions ?? []);
 
 /** The statuses tell since when a label or a RoleBinding is missing, so that a restart neither skips the grace period nor extends it. */
 function recallLapseStart(members: readonly Member[], nowMs: number): number {
-  const lapses = conditionsOf(members).filter(({ reason }) => reason === 'NamespaceNotAllowed' || reason === 'NamespaceNotEnabled');
+  const lapses = conditionsOf(members).filter(isLapse);
   return Math.min(nowMs, ...lapses.map(({ lastTransitionTime }) => Date.parse(lastTransitionTime)));
 }
 

@@ -7,6 +7,7 @@ import { isForbidden, isRefused } from '../kube/errors.ts';
 import { applyStatus, mergeObject, withoutEmptyMaps } from '../kube/patch.ts';
 import { type Finding, no, writeCondition } from '../plan/conditions.ts';
 import { conditionOf, type Member, type Outcome } from './members.ts';
+import { isLapse } from './namespaces.ts';
 import type { PassContext } from './pass.ts';
 import { NoAnswer } from './storage-client.ts';
 
@@ -32,7 +33,10 @@ export async function reportOutcome(member: Member, outcome: Outcome, { client, 
     record(about, { type: 'Warning', reason, message: ready.message });
   const stalled: Finding = isStalled ? { ...ready, reason, status: true } : no('NotStalled');
   // The deadline counts from this transition, so a new wait must not inherit the time of an earlier failure.
-  const fromReady = isAwaited && !isWaiting ? { ...from, previous: [] } : from;
+  const beginsWait = isAwaited && !isWaiting;
+  // Nor must the grace period of a namespace, which a restarted operator counts from there.
+  const beginsLapse = isLapse(ready) && !isLapse(was);
+  const fromReady = beginsWait || beginsLapse ? { ...from, previous: [] } : from;
   const conditions = [writeCondition('Ready', ready, fromReady), writeCondition('Stalled', stalled, from)];
   const status = { ...(outcome.status ?? previous), observedGeneration: generation, conditions };
   try {

@@ -3,6 +3,8 @@
  * order.
  */
 import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { CertificateAuthority } from '../certificates.ts';
 import { scratchFolder } from '../node/scratch-folder.ts';
@@ -15,7 +17,8 @@ const allowedNamespaces = { from: 'Selector', selector: { matchLabels: { team: '
 const SPEC = { version: '0.1.0', pools: FOUR_NODE_POOLS, io: { memory: '128Mi', cores: 1 }, allowedNamespaces };
 const READ_WRITE = { name: 'data', access: 'ReadWrite' };
 
-const ca = new CertificateAuthority(scratchFolder('openlake-team-changes-'), 'ours');
+const folder = scratchFolder('openlake-team-changes-');
+const ca = new CertificateAuthority(folder, 'ours');
 let cluster: KubeCluster;
 let red: string;
 let stranger: string;
@@ -52,6 +55,14 @@ async function patchCluster(spec: object): Promise<void> {
 /** Keeps nulls, as a creation and a server-side apply do. A merge patch removes them. */
 async function replaceField(resource: string, path: string, value: unknown): Promise<void> {
   await cluster.plane.admin.must('PATCH', resource, { body: [{ op: 'replace', path, value }], type: 'json-patch' });
+}
+
+/** A client-side apply of the bucket. */
+async function applyWithKubectl(fields: object): Promise<void> {
+  const spec = { clusterRef: { name: 'minimal', namespace: cluster.namespace }, ...fields };
+  const file = join(folder, 'bucket.json');
+  writeFileSync(file, JSON.stringify({ apiVersion: 'openlake.dev/v1alpha2', kind: data.kind, metadata: { name: data.name }, spec }));
+  await cluster.plane.kubectlMust('apply', '--namespace', red, '--filename', file);
 }
 
 /** What a pod that starts now gets from the user's Secret. */
@@ -109,6 +120,43 @@ describe('changes to a cluster with a team', () => {
 
     await apply(data, { lifecycle: [{ filter: { prefix: 'tmp/' }, expiration }], policy: '{}' }, 'InForce');
     assert.deepEqual(await lifecycleRules(), ['rule-1 tmp/']);
+  });
+
+  test('a null that kubectl apply removes is refused too, until the manifest omits the field', async () => {
+    const expiration = { days: 7 };
+    for (const rule of [{ filter: { prefix: null } }, { filter: null }, { status: null }]) {
+      await applyWithKubectl({
+        lifecycle: [
+          { ...rule, expiration },
+          { filter: { prefix: 'tmp/' }, expiration },
+        ],
+      });
+      const field = 'status' in rule ? 'status' : rule.filter === null ? 'filter' : 'filter.prefix';
+      await cluster.waitUntil(field, async () => (await apply(data, {}, 'SettingRefused')).includes(`lifecycle[0].${field} = null`));
+      assert.deepEqual(await lifecycleRules(), ['rule-2 tmp/']);
+    }
+    await applyWithKubectl({ lifecycle: [{ expiration }, { filter: { prefix: 'tmp/' }, expiration }] });
+    await apply(data, {}, 'InForce');
+    assert.deepEqual(await lifecycleRules(), ['rule-1 ', 'rule-2 tmp/']);
+  });
+
+  test('an Allow whose condition has lost its value lets nobody in', async () => {
+    const allowIf = (Condition: unknown) => ({
+      Version: '2012-10-17',
+      Statement: [{ Effect: 'Allow', Principal: '*', Action: 's3:ListBucket', Resource: 'arn:aws:s3:::data', Condition }],
+    });
+    const withoutAddress = { IpAddress: { 'aws:SourceIp': null } };
+    // The merge patch of Helm 3 leaves no annotation.
+    const updates = [
+      () => applyWithKubectl({ policy: allowIf(null) }),
+      () => apply(data, { policy: allowIf(withoutAddress) }, 'SettingRefused'),
+    ];
+    for (const update of updates) {
+      await update();
+      assert.match(await apply(data, {}, 'SettingRefused'), /spec\.policy.*null/);
+      assert.equal((await fetch(`${endpoint()}/data`)).status, 403);
+    }
+    await apply(data, { policy: '{}' }, 'InForce');
   });
 
   test('a grant with an unknown field grants nothing', async () => {

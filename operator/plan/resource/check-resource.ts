@@ -4,6 +4,7 @@
  * The API server validated it on admission, but with the rules of the release that was installed then.
  */
 import { describeProblem, type Problem } from '../../../node/config/check.ts';
+import { specAsWritten } from '../../api/applied-nulls.ts';
 import { GROUP, KIND, type OpenLakeCluster, SpecSchema, VERSION } from '../../api/cluster.ts';
 import { describeUnknown, splitUnknown, within } from '../../api/unknown-fields.ts';
 import { validateCluster } from '../../api/validate.ts';
@@ -20,7 +21,8 @@ import { checkQuantities } from './check-quantities.ts';
 /** The resource with defaults; undefined if it must wait or be corrected. */
 export function checkResource(draft: Draft): OpenLakeCluster | undefined {
   const { cluster } = draft.snapshot;
-  const { known, unknown } = splitUnknown(SpecSchema, cluster.spec, 'spec');
+  const written = specAsWritten(SpecSchema, { spec: cluster.spec, metadata: cluster });
+  const { known, unknown } = splitUnknown(SpecSchema, written, 'spec');
   const validation = validateCluster({
     apiVersion: `${GROUP}/${VERSION}`,
     kind: KIND,

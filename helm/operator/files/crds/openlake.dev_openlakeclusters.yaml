@@ -825,6 +825,7 @@ spec:
                             required:
                               - key
                               - operator
+                          nullable: true
                           maxItems: 16
                       x-kubernetes-preserve-unknown-fields: true
                       description: "Label selector for namespaces. Used with `from: Selector`."
@@ -833,6 +834,7 @@ spec:
                       enum:
                         - Allow
                         - Deny
+                      nullable: true
                       description: Whether other namespaces may use Object Lock in COMPLIANCE mode, which no administrator can override. Defaults to `Allow`. `Deny` does not remove a default retention that a bucket already has.
                   x-kubernetes-preserve-unknown-fields: true
                   default:
