@@ -23,7 +23,10 @@ from ._progress import progress_bar
 from ._publish.executor import MAY_MIX, Executor
 from ._publish.facts import Change, State
 from ._publish.one_model import models_to_observe
-from ._publish.plan import LAST_SUFFIXES, MARKERS, Step, plan_publish
+from ._publish.order import LAST_SUFFIXES, MARKERS
+from ._publish.plan import plan_publish
+from ._publish.remote import observe_remote
+from ._publish.steps import Step
 from ._publish.target import Target
 from ._weight_names import BOUND_INDEX, SINGLE_NAME, is_model_file, saved_models
 
@@ -193,7 +196,7 @@ class _Copy(Executor):
         states = {name: _STATES[compared.get(file.source, True)] for name, file in self._planned.items()}
         changing = {name: file.source for name, file in together.items() if states[name] != "same"}
         added = [name for name in changing if states[name] == "added"]
-        remote = target.observe_remote([*(name for name in changing if states[name] == "changed"), *sorted(folder.names)], added)
+        remote = observe_remote(target, [*(name for name in changing if states[name] == "changed"), *sorted(folder.names)], added)
         indexes = {name: shards for name, shards in self._selection.indexes.items() if name in states}
         change = Change(states, together.keys(), models, indexes, True, may_remove, not may_overwrite_sources(target, changing))
         steps = plan_publish(folder, change, remote)

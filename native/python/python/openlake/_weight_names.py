@@ -73,6 +73,12 @@ def formats(whole: str) -> tuple[str, str] | None:
     return None
 
 
+def preferred_format(whole: str) -> str:
+    """The name of these weights as safetensors. Any name that `formats` does not know stays as it is."""
+    safetensors, _ = formats(whole) or (whole, whole)
+    return safetensors
+
+
 def saved_models(saved: Collection[str]) -> set[str]:
     """The whole names of the models that readers find in these files. Shards without their index are none."""
     wholes = {whole_name(name) for name in saved if INDEX.fullmatch(name) or formats(name)}

@@ -18,7 +18,8 @@ from ._errors import OpenLakeError
 from ._local_io import local_path
 from ._publish.executor import Executor
 from ._publish.facts import Change, Folder, Remote
-from ._publish.plan import Step, plan_publish
+from ._publish.plan import plan_publish
+from ._publish.steps import Step
 from ._publish.target import Target
 from ._threads import in_parallel
 from ._weight_names import saved_models

@@ -1,8 +1,21 @@
 """Publishes a folder so that readers find one save in it, here and at the remote of a linked bucket.
 
-target      observes the folder and the link, as the values of `facts`
-layout      pure: the names that a save gives its shards and indexes
-plan        pure: the ordered steps, with `obsolete` for the files that must go
-one_model   pure: what a source has left of earlier saves, and whether the resulting folder is ambiguous
-executor    carries them out. Models, `cp` and checkpoints each add how a file is written
+A publisher observes, plans and executes. Begin to read at `plan`.
+
+Observe
+    target        the prefix or local folder, and what it holds
+    remote        what the remote of its link may hold
+    facts         the values that describe both, and the change
+Plan, in pure functions
+    layout        the names that a save gives its shards and indexes
+    plan          the ordered `steps`, from these stages:
+    obsolete        which files must go
+    visibility      which changes a reader would notice
+    protection      how readers are kept from loading a mixture meanwhile
+    order           in which order the files are written
+    removal         how the obsolete files go
+    one_model       whether the resulting folder is ambiguous
+Execute
+    executor      carries out the steps. Each publisher adds how a file is written
+    gates         invalidates files as late as possible, and restores them after a failure
 """

@@ -3,26 +3,18 @@
 import contextlib
 import os
 import posixpath
-import threading
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 from .._errors import denied, failed
-from .._invalidation import await_uploads, invalid_content, invalidate, is_invalidated
+from .._invalidation import await_uploads, invalidate, is_invalidated
 from .._model_files import WEIGHTS_FIELD, encode_index, encode_json, parse_config
 from .._weight_names import is_model_file
 from .._write_quorum import require_writable
-from .plan import Step
+from .gates import Gates
+from .steps import Step
 from .target import Target
 
 MAY_MIX = "until a link has uploaded them, its remote can have old and new ones that load together"
-
-
-class _Gate:
-    def __init__(self, names: Sequence[str]) -> None:
-        self.open = list(names)
-        # The previous content of the files that are invalid, and the ETags of the objects that were about to change.
-        self.closed: dict[str, bytes | None] = {}
-        self.etags: dict[str, str | None] = {}
 
 
 class Executor:
@@ -32,10 +24,10 @@ class Executor:
         self.warnings: list[str] = []
         # The files that `write` has given up without raising.
         self.missing: list[str] = []
-        # By each file that is a gate or closes one.
-        self.gates: dict[str, _Gate] = {}
+        self.gates = Gates(target)
         self.set_aside = set[str]()
-        self._is_late, self._lock = False, threading.Lock()
+        # After one wait has failed, the later steps do not stall with the remote again.
+        self._is_remote_late = False
 
     def write(self, names: Sequence[str]) -> None:
         """For a name in `gates`, it must call `begin`, and then `before_commit` as late as it can."""
@@ -49,116 +41,126 @@ class Executor:
         return True
 
     def delete(self, name: str) -> None:
+        remove = self.target.client.delete if self.target.is_bucket else os.unlink
         # Another copy to the same folder may have been faster.
         with contextlib.suppress(FileNotFoundError):
-            (self.target.client.delete if self.target.is_bucket else os.unlink)(self.target.place(name))
+            remove(self.target.place(name))
 
     def discard(self, names: Sequence[str]) -> None:
         for name in names:
             self.delete(name)
 
     def begin(self, name: str) -> bool:
-        """Whether this is a gate that must be written again. From now on it is not closed any more."""
-        if (gate := self.gates.get(name)) is None:
-            return False
-        with self._lock:
-            gate.open = [each for each in gate.open if each != name]
-            return name in gate.closed
+        """Whether this is a closed gate, which must be written even if it was up to date. From now on it is not closed any more."""
+        return self.gates.release(name)
 
     def before_commit(self, name: str) -> None:
-        """Closes the gates only now, so that a transfer which fails earlier costs no model."""
-        if gate := self.gates.get(name):
-            with self._lock:
-                is_needed = bool(gate.open) and self.is_pending(name)
-                while is_needed and gate.open:
-                    content = self.target.read(closing := gate.open[-1])
-                    self.target.write(closing, invalid_content(closing))
-                    gate.closed[gate.open.pop()] = content
-            if self.target.is_bucket:
-                gate.etags[name] = self._etag(name)
-
-    def _etag(self, name: str) -> str | None:
-        with contextlib.suppress(FileNotFoundError, PermissionError):
-            return self.target.client.stat(self.target.place(name)).etag
-        return None
-
-    def _reopen_gates(self) -> None:
-        """Of the folders in which no write has taken effect."""
-        for gate in set(self.gates.values()):
-            with contextlib.suppress(OSError):
-                if gate.etags and all(self._etag(name) == etag for name, etag in gate.etags.items()):
-                    for name, content in gate.closed.items():
-                        if content is not None:
-                            self.target.write(name, content)
+        self.gates.close_before(name, self.is_pending)
 
     def run(self, steps: Iterable[Step]) -> None:
         is_complete = False
         try:
             for step in steps:
-                if step.folder is None or step.folder not in {posixpath.dirname(name) for name in self.missing if is_model_file(name)}:
+                if step.folder is None or not self._lacks_model_file(step.folder):
                     self.apply(step)
             is_complete = not self.missing
         finally:
             if not is_complete:
-                self._reopen_gates()
+                self.gates.reopen_unchanged()
 
     def apply(self, step: Step) -> None:
-        target, names = self.target, step.names
+        target = self.target
         match step.action:
             case "require_writable" if target.is_bucket:
-                require_writable(target.client, map(target.place, names))
+                require_writable(target.client, map(target.place, step.names))
             case "require_sources":
-                self.require_sources(names)
+                self.require_sources(step.names)
             case "guard":
-                target.write(names[0], encode_index({"unfinished": step.related[0]}, 0, "unfinished"))
+                self._guard(step.names[0], named=step.related[0])
             case "gate":
-                self.gates |= dict.fromkeys([*names, *step.related], _Gate(names))
+                self.gates.add(step.names, protected=step.related)
             case "invalidate" | "invalidate_unseen" | "await":
                 self._reach_remote(step)
             case "write":
-                self.write(names)
+                self.write(step.names)
             case "unbind":
-                if (config := parse_config(target.read(names[0]))).pop(WEIGHTS_FIELD, None):
-                    target.write(names[0], encode_json(config))
-                    self.warnings.append(f"removed {WEIGHTS_FIELD} from {target.place(names[0])}, because it named the older weights")
-            case "set_aside" | "delete":
-                for name in names:
-                    self._remove(step, name)
+                self._unbind(step.names[0])
+            case "set_aside":
+                for name in step.names:
+                    self._set_aside(name)
+            case "delete":
+                for name in step.names:
+                    self._delete_obsolete(name, may_stay=name in step.related)
             case "discard":
-                self.discard(names)
+                self.discard(step.names)
             case "warn":
-                self.warnings.append(f"{target.root}: {step.warning.format(', '.join(names))}")
+                warning = step.warning.format(", ".join(step.names))
+                self.warnings.append(f"{target.root}: {warning}")
+
+    def _lacks_model_file(self, folder: str) -> bool:
+        return any(is_model_file(name) and posixpath.dirname(name) == folder for name in self.missing)
+
+    def _guard(self, index: str, named: str) -> None:
+        self.target.write(index, encode_index({"unfinished": named}, 0, "unfinished"))
+
+    def _unbind(self, name: str) -> None:
+        config = parse_config(self.target.read(name))
+        bound_index = config.pop(WEIGHTS_FIELD, None)
+        if bound_index:
+            self.target.write(name, encode_json(config))
+            self.warnings.append(f"removed {WEIGHTS_FIELD} from {self.target.place(name)}, because it named the older weights")
 
     def _reach_remote(self, step: Step) -> None:
-        client, urls = self.target.client, list(map(self.target.place, step.names))
+        """A failure is only a warning: the local save matters more, and reports any fault that affects its own writes."""
+        client = self.target.client
+        urls = list(map(self.target.place, step.names))
         try:
             if step.action != "await":
-                invalidate(client, urls, is_brief=step.action == "invalidate_unseen" or self._is_late)
-            elif not self._is_late:
+                invalidate(client, urls, is_brief=step.action == "invalidate_unseen" or self._is_remote_late)
+            elif not self._is_remote_late:
                 await_uploads(client, urls)
         except OSError as error:
-            # The local save matters more, and reports any fault that affects its own writes.
-            if not self._is_late and (step.action == "invalidate" or step.related):
-                self._is_late, link = True, self.target.link_of(client._engine(), urls[0])
-                kept = step.related if step.action == "invalidate" and not (link and link.sends_deletes) else ()
-                remedy = f". If the link ignores deletes, delete these at the remote: {', '.join(map(self.target.place, kept))}"
-                self.warnings.append(f"the files are stored, but {MAY_MIX}: {error}{remedy if kept else ''}")
+            protects_remote = step.action == "invalidate" or bool(step.related)
+            if protects_remote and not self._is_remote_late:
+                self._is_remote_late = True
+                self.warnings.append(f"the files are stored, but {MAY_MIX}: {error}{self._remedy_at_remote(step)}")
 
-    def _remove(self, step: Step, name: str) -> None:
-        client, place = self.target.client, self.target.place(name)
-        try:
-            if step.action == "delete":
-                if not (self._is_late and name in step.related and is_invalidated(client, client.stat(place))):
-                    self.before_commit(name)
-                    self.delete(name)
-                return
+    def _remedy_at_remote(self, step: Step) -> str:
+        """For the obsolete files whose invalidation has not arrived."""
+        link = self.target.link_of(self.target.client._engine(), self.target.place(step.names[0]))
+        sends_deletes = link is not None and link.sends_deletes
+        if step.action != "invalidate" or not step.related or sends_deletes:
+            return ""
+        places = ", ".join(map(self.target.place, step.related))
+        return f". If the link ignores deletes, delete these at the remote: {places}"
+
+    def _set_aside(self, name: str) -> None:
+        place = self.target.place(name)
+        with _explaining_failure(place, "renamed"):
+            # An object is only copied, which readers do not notice.
             if not self.target.is_bucket:
                 self.before_commit(name)
             with contextlib.suppress(FileNotFoundError):
                 if aside := self.target.set_aside(name):
                     self.set_aside.add(name)
                     self.warnings.append(f"renamed {place} to {aside}, because readers would load it with or instead of the new weights")
-        except OSError as error:
-            problem = f"the older {place} cannot be {'deleted' if step.action == 'delete' else 'renamed'}, and readers would load it"
-            kind = denied if isinstance(error, PermissionError) else failed
-            raise kind(f"{problem}. Remove it and try again, or use another folder: {error}", getattr(error, "code", "")) from error
+
+    def _delete_obsolete(self, name: str, may_stay: bool) -> None:
+        client = self.target.client
+        place = self.target.place(name)
+        with _explaining_failure(place, "deleted"):
+            # A delete would cancel the upload of the invalid content.
+            if may_stay and self._is_remote_late and is_invalidated(client, client.stat(place)):
+                return
+            self.before_commit(name)
+            self.delete(name)
+
+
+@contextlib.contextmanager
+def _explaining_failure(place: str, participle: str) -> Iterator[None]:
+    try:
+        yield
+    except OSError as error:
+        problem = f"the older {place} cannot be {participle}, and readers would load it"
+        kind = denied if isinstance(error, PermissionError) else failed
+        raise kind(f"{problem}. Remove it and try again, or use another folder: {error}", getattr(error, "code", "")) from error

@@ -28,13 +28,23 @@ class Change(NamedTuple):
     indexes: Mapping[str, Collection[str]] = {}
     # A save owns the model in its folder. A copy deletes only what an index proves to be replaced.
     is_copy: bool = False
+    # False for a file that must stay, such as one that a filter excludes.
     may_remove: Callable[[str], bool] = lambda name: True
+    # False if an invalidation could reach the only copy of a source.
     may_invalidate: bool = True
     # The data of the checkpoint that it replaces.
     unused: Collection[str] = ()
 
+    def together_in(self, *states: State) -> list[str]:
+        return [name for name in self.together if self.files[name] in states]
+
+    def indexed_shards(self) -> set[str]:
+        return set[str]().union(*self.indexes.values())
+
 
 class Remote(NamedTuple):
+    """The remote of the target's link. The default stands for a target that uploads nothing."""
+
     uploads: bool = False
     sends_deletes: bool = False
     # Whether it may have an earlier save under the names that are added here.

@@ -2,17 +2,18 @@
 
 import posixpath
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterable
 from typing import NamedTuple
 
 from .._model_files import CONFIG_NAME, WEIGHTS_FIELD
-from .._weight_names import CONSOLIDATED, SHARD, SINGLE_NAME, formats, is_saved_shard, whole_name
+from .._weight_names import CONSOLIDATED, SHARD, SINGLE_NAME, index_name, is_saved_shard, preferred_format, whole_name
 from .facts import Change, Folder
 
 
 class Obsolete(NamedTuple):
+    # The name that the new model has as a single file.
     model: str
-    # The files that readers open first.
+    # The files that readers open first: single files and indexes.
     entries: list[str]
     shards: list[str]
     # Those of both that may be the only copy of something else, and are renamed.
@@ -20,36 +21,109 @@ class Obsolete(NamedTuple):
     # A configuration that stays, and names one of the entries.
     unbound: list[str]
 
+    @property
+    def folder(self) -> str:
+        return posixpath.dirname(self.model)
 
-def find_obsolete(folder: Folder, change: Change) -> Iterator[Obsolete]:
-    by_model, named_by = defaultdict[str | None, set[str]](set), defaultdict[str, set[str]](set)
-    for name in folder.names:
-        directory, base = posixpath.split(name)
-        is_consolidated = change.is_copy and CONSOLIDATED.fullmatch(base.removesuffix(".index.json"))
-        by_model[whole_name(name)].add(name)
-        by_model[f"{directory}/" if is_consolidated else None].add(name)
-    for index, shards in folder.indexes.items():
-        for shard in shards:
-            named_by[shard].add(index)
-    used = set(change.files).union(*change.indexes.values())
-    for model in sorted(change.models):
-        directory, safe = posixpath.dirname(model), (formats(model) or [model])[0]
-        # Readers prefer safetensors to a pickle, and vLLM prefers Mistral's layout to both.
-        foreign = set() if safe in change.models else set(by_model[safe])
-        if safe == posixpath.join(directory, SINGLE_NAME) and (model == safe or safe not in change.models):
-            foreign |= by_model[f"{directory}/"] if by_model[f"{directory}/"].isdisjoint(used) else set()
-        old = (by_model[model] | foreign) - used
-        entries = sorted(name for name in old if not SHARD.fullmatch(name))
-        config = posixpath.join(directory, CONFIG_NAME)
-        bound = posixpath.join(directory, folder.bound_configs.get(config, {}).get(WEIGHTS_FIELD, ""))
-        unbound, kept = [config] if bound in entries and config not in change.files else [], list[str]()
-        # An index and its shards stay or go together.
-        if not all(map(change.may_remove, {*entries, *unbound}.union(*(folder.indexes.get(name, ()) for name in entries)))):
-            entries, unbound, kept = [], [], entries
-        replaced = {*entries, *by_model[model].intersection(change.files)}.intersection(folder.indexes)
-        named = {shard for index in replaced for shard in folder.indexes[index] if shard in folder.names} - used
-        unneeded = {name for name in named.union(filter(is_saved_shard, old)) if named_by[name] <= replaced}
-        shards = sorted(filter(change.may_remove, unneeded.difference(entries, kept)))
-        proven = replaced | named.intersection(shards) if change.is_copy else {*entries, *shards}
-        precious = [name for name in (*entries, *shards) if name in foreign or named_by[name] & foreign or name not in proven]
-        yield Obsolete(model, entries, shards, precious, unbound)
+    @property
+    def index_name(self) -> str:
+        return index_name(self.model)
+
+    @property
+    def is_single_file(self) -> bool:
+        return self.model in self.entries
+
+
+def entries_of(obsolete: Iterable[Obsolete]) -> set[str]:
+    return {name for old in obsolete for name in old.entries}
+
+
+def shards_of_all(obsolete: Iterable[Obsolete]) -> set[str]:
+    return {name for old in obsolete for name in old.shards}
+
+
+class _Inventory:
+    """Finds the files of a folder without a pass over all of them, because a copy may bring thousands of models."""
+
+    def __init__(self, folder: Folder, change: Change) -> None:
+        # What the change writes, or its indexes name, is never obsolete.
+        self.in_use = change.indexed_shards().union(change.files)
+        self.by_model = defaultdict[str | None, set[str]](set)
+        self.consolidated_by_folder = defaultdict[str, set[str]](set)
+        self.indexes_by_shard = defaultdict[str, set[str]](set)
+        for name in folder.names:
+            self.by_model[whole_name(name)].add(name)
+            directory, base = posixpath.split(name)
+            if CONSOLIDATED.fullmatch(base.removesuffix(".index.json")):
+                self.consolidated_by_folder[directory].add(name)
+        for index, shards in folder.indexes.items():
+            for shard in shards:
+                self.indexes_by_shard[shard].add(index)
+
+
+def find_obsolete(folder: Folder, change: Change) -> list[Obsolete]:
+    """One for each new model, even if it replaces nothing."""
+    inventory = _Inventory(folder, change)
+    return [_obsolete_by(model, folder, change, inventory) for model in sorted(change.models)]
+
+
+def _obsolete_by(model: str, folder: Folder, change: Change, inventory: _Inventory) -> Obsolete:
+    foreign = _in_preferred_format(model, change, inventory) | _in_preferred_layout(model, change, inventory)
+    old = (inventory.by_model[model] | foreign) - inventory.in_use
+    old_entries = sorted(name for name in old if not SHARD.fullmatch(name))
+    entries = old_entries if _may_remove_whole(model, old_entries, folder, change) else []
+
+    # A shard goes only if all indexes that name it go, or are overwritten.
+    overwritten = inventory.by_model[model].intersection(change.files)
+    replaced_indexes = overwritten.union(entries).intersection(folder.indexes)
+    named_shards = _present_shards(replaced_indexes, folder) - inventory.in_use
+    candidates = named_shards.union(filter(is_saved_shard, old)).difference(old_entries)
+    unneeded = [name for name in candidates if inventory.indexes_by_shard[name] <= replaced_indexes]
+    shards = sorted(filter(change.may_remove, unneeded))
+
+    def is_precious(name: str) -> bool:
+        is_foreign = name in foreign or not foreign.isdisjoint(inventory.indexes_by_shard[name])
+        is_proven_replaced = name in replaced_indexes or (name in named_shards and name in shards)
+        return is_foreign or (change.is_copy and not is_proven_replaced)
+
+    precious = list(filter(is_precious, [*entries, *shards]))
+    return Obsolete(model, entries, shards, precious, _configs_to_unbind(model, entries, folder, change))
+
+
+def _in_preferred_format(model: str, change: Change, inventory: _Inventory) -> set[str]:
+    """Readers prefer old safetensors to a new pickle."""
+    as_safetensors = preferred_format(model)
+    return set() if as_safetensors in change.models else inventory.by_model[as_safetensors]
+
+
+def _in_preferred_layout(model: str, change: Change, inventory: _Inventory) -> set[str]:
+    """vLLM prefers Mistral's layout to the main model of a folder. A save refuses such a folder instead."""
+    directory = posixpath.dirname(model)
+    main_model = posixpath.join(directory, SINGLE_NAME)
+    # If the change has both formats, only one of them removes these files.
+    is_main_model = model == main_model or (preferred_format(model) == main_model and main_model not in change.models)
+    consolidated = inventory.consolidated_by_folder[directory]
+    if change.is_copy and is_main_model and consolidated.isdisjoint(inventory.in_use):
+        return consolidated
+    return set()
+
+
+def _may_remove_whole(model: str, entries: list[str], folder: Folder, change: Change) -> bool:
+    """An index, its shards and the configuration that names it stay or change together."""
+    affected = {*entries, *_configs_to_unbind(model, entries, folder, change)}
+    for entry in entries:
+        affected.update(folder.indexes.get(entry, ()))
+    return all(map(change.may_remove, affected))
+
+
+def _configs_to_unbind(model: str, entries: list[str], folder: Folder, change: Change) -> list[str]:
+    directory = posixpath.dirname(model)
+    config = posixpath.join(directory, CONFIG_NAME)
+    if config in change.files or config not in folder.bound_configs:
+        return []
+    bound_index = posixpath.join(directory, folder.bound_configs[config][WEIGHTS_FIELD])
+    return [config] if bound_index in entries else []
+
+
+def _present_shards(indexes: Iterable[str], folder: Folder) -> set[str]:
+    return {shard for index in indexes for shard in folder.indexes[index] if shard in folder.names}

@@ -12,7 +12,9 @@ from .._local_files import stat_with_checksum
 from .._publish.executor import Executor
 from .._publish.facts import Change, Folder, State
 from .._publish.layout import Parts, lay_out, new_save_id, rename_in_index, with_id
-from .._publish.plan import Step, plan_publish
+from .._publish.plan import plan_publish
+from .._publish.remote import observe_remote
+from .._publish.steps import Step
 from .._publish.target import Target
 from .._threads import in_parallel
 from .._weight_names import CONSOLIDATED, INDEX, INDEX_NAME, SHARD, SINGLE_NAME, whole_name
@@ -130,7 +132,7 @@ def store_files(client: Client, prefix: str, saved: Mapping[str, Parts], has_pro
     names = [name for name in saved if not SHARD.fullmatch(name)]
     states = dict(zip(names, in_parallel(lambda name: _compare(client, prefix + name, saved[name]), names), strict=True))
     added = [name for name in saved if states.get(name, "changed" if folder.names else "added") == "added"]
-    remote = target.observe_remote([*(name for name in names if name not in added), *sorted(folder.names)], added)
+    remote = observe_remote(target, [*(name for name in names if name not in added), *sorted(folder.names)], added)
     files, change = lay_out(saved, states, folder, remote, save_id)
     save = _Save(target, files, change, save_id)
     written = save.store(plan_publish(folder, change, remote), has_progress)
