@@ -8,7 +8,7 @@ import re
 import time
 from collections.abc import Callable, Generator, Iterable, Iterator
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any, NamedTuple, TypeVar
 from urllib.parse import quote, unquote
 
 from .._errors import denied, failed, not_found
@@ -46,7 +46,8 @@ def _library() -> Any:
 def _pause_or_raise(error: Exception, subject: str, failures: int) -> None:
     """The HTTP library, and so the classes of its errors, differ between the releases of huggingface_hub."""
     response = getattr(error, "response", None)
-    status, lines = getattr(response, "status_code", None), str(error).split("\n")
+    status = getattr(response, "status_code", None)
+    lines = str(error).split("\n")
     message = f"{subject}: {' '.join(filter(None, lines)) or type(error).__name__}"
     if status in (401, 403):
         raise denied(f"{message} For a private or gated repository, set HF_TOKEN", "AccessDenied") from error
@@ -54,12 +55,26 @@ def _pause_or_raise(error: Exception, subject: str, failures: int) -> None:
         raise not_found(message, "NoSuchKey") from error
     if isinstance(error, ValueError) and status is None:
         raise ValueError(message) from error
-    is_refusal = status is not None and status < 500 and status not in (408, 429) or type(error).__name__ == "OfflineModeIsEnabled"
-    if is_refusal or failures >= _MAX_ATTEMPTS:
+    is_client_error = status is not None and status < 500 and status not in (408, 429)
+    is_offline = type(error).__name__ == "OfflineModeIsEnabled"
+    if is_client_error or is_offline or failures >= _MAX_ATTEMPTS:
         raise failed(message, "HubError") from error
+    _pause(min(_pause_seconds(response, failures), _MAX_PAUSE_SECONDS))
+
+
+def _pause_seconds(response: Any, failures: int) -> float:
+    """What the server asks for, or else twice as long after each failure."""
     headers = getattr(response, "headers", {})
-    asked = re.search(r"^(\d+)$|\bt=(\d+)", headers.get("retry-after") or status == 429 and headers.get("ratelimit") or "")
-    end = time.monotonic() + min(int(asked[1] or asked[2]) if asked else _FIRST_PAUSE_SECONDS * 2 ** (failures - 1), _MAX_PAUSE_SECONDS)
+    advice = headers.get("retry-after")
+    if not advice and getattr(response, "status_code", None) == 429:
+        advice = headers.get("ratelimit")
+    if asked := re.search(r"^(\d+)$|\bt=(\d+)", advice or ""):
+        return int(asked[1] or asked[2])
+    return float(_FIRST_PAUSE_SECONDS * 2 ** (failures - 1))
+
+
+def _pause(seconds: float) -> None:
+    end = time.monotonic() + seconds
     while time.monotonic() < end:
         check_cancellation()
         time.sleep(0.05)
@@ -71,18 +86,21 @@ def _with_retries(request: Callable[[], T], subject: str) -> T:
         try:
             return request()
         except Exception as error:
-            _pause_or_raise(error, subject, failures := failures + 1)
+            failures += 1
+            _pause_or_raise(error, subject, failures)
 
 
 @contextlib.contextmanager
 def _get(url: str, headers: dict[str, str]) -> Iterator[tuple[Any, Iterable[bytes]]]:
     """Through the session of huggingface_hub, with its token, proxies and timeout. A redirect to another host gets no token."""
     hub = _library()
-    session, headers = hub.get_session(), {**hub.utils.build_hf_headers(), "Accept-Encoding": "identity", **headers}
+    session = hub.get_session()
+    headers = {**hub.utils.build_hf_headers(), "Accept-Encoding": "identity", **headers}
     options = {"headers": headers, "timeout": hub.constants.HF_HUB_DOWNLOAD_TIMEOUT}
     # Before release 1.0, it is a session of `requests`.
     is_httpx = callable(session.stream)
-    with session.stream("GET", url, follow_redirects=True, **options) if is_httpx else session.get(url, stream=True, **options) as response:
+    request = session.stream("GET", url, follow_redirects=True, **options) if is_httpx else session.get(url, stream=True, **options)
+    with request as response:
         if is_httpx and response.status_code >= 400:
             response.read()
         hub.utils.hf_raise_for_status(response)
@@ -149,12 +167,14 @@ class HubFile:
                         chunk = next(chunks, None)
                     except Exception as error:
                         if count < end:
-                            _pause_or_raise(error, self.url, failures := failures + 1)
+                            failures += 1
+                            _pause_or_raise(error, self.url, failures)
                         break
                     if chunk is None:
                         break
                     if chunk:
-                        count, failures = count + len(chunk), 0
+                        count += len(chunk)
+                        failures = 0
                         yield chunk
 
     def _read_range(self, start: int, length: int) -> list[bytes]:
@@ -162,7 +182,8 @@ class HubFile:
         with contextlib.closing(self._received(start, start + missing)) as chunks:
             for chunk in chunks:
                 kept.append(chunk[:missing])
-                if (missing := missing - len(chunk)) < 0:
+                missing -= len(chunk)
+                if missing < 0:
                     break
         return kept
 
@@ -185,13 +206,17 @@ class HubFile:
 
     def chunks(self) -> Generator[bytes, None, None]:
         """The last one comes only if the whole file matches its digest."""
-        digest, count, held = self._new_hash(), 0, b""
+        digest = self._new_hash()
+        count = 0
+        held = b""
         with contextlib.closing(self._unverified()) as received:
             for chunk in received:
                 if held:
                     yield held
-                digest.update(held := chunk)
-                if (count := count + len(chunk)) > self.size:
+                held = chunk
+                digest.update(chunk)
+                count += len(chunk)
+                if count > self.size:
                     break
         if digest.hexdigest() != self.digest:
             kind = "SHA-256" if self.is_lfs else "Git blob ID"
@@ -204,17 +229,33 @@ class HubFile:
             next(received, None)
 
 
-def list_files(url: str, revision: str | None) -> tuple[str, list[HubFile]]:
-    """The path that `url` has in its repository, and the files at or below it, all of one commit."""
+class _Address(NamedTuple):
+    repository: str
+    kind: str
+    path: str
+    revision: str | None
+
+
+def _parse(url: str, revision: str | None) -> _Address:
+    """The URL and the option `--revision` must agree."""
     parts = _URL.fullmatch(url)
     if parts is None or parts["repository"].partition("/")[0] in ("buckets", "datasets", "models", "spaces"):
         raise ValueError(f"source is {url!r}, expected hf://[datasets/]OWNER/NAME[@REVISION][/PATH]")
-    repository, kind, path = parts["repository"], parts["type"] or "model", (parts["path"] or "").strip("/")
     named = parts["revision"] and unquote(parts["revision"])
-    if revision == "" or named and revision not in (None, named):
-        raise ValueError(f"--revision is {revision!r}, expected {f'{named!r} as in the source' if named else 'a branch, tag or commit'}")
+    contradicts_url = named and revision not in (None, named)
+    if revision == "" or contradicts_url:
+        expected = f"{named!r} as in the source" if named else "a branch, tag or commit"
+        raise ValueError(f"--revision is {revision!r}, expected {expected}")
+    path = (parts["path"] or "").strip("/")
+    return _Address(parts["repository"], parts["type"] or "model", path, named or revision)
+
+
+def list_files(url: str, revision: str | None) -> tuple[str, list[HubFile]]:
+    """The path that `url` has in its repository, and the files at or below it, all of one commit."""
+    repository, kind, path, revision = _parse(url, revision)
     hub = _library()
-    api, options = hub.HfApi(), {"revision": named or revision, "repo_type": kind, "timeout": hub.constants.HF_HUB_DOWNLOAD_TIMEOUT}
+    api = hub.HfApi()
+    options = {"revision": revision, "repo_type": kind, "timeout": hub.constants.HF_HUB_DOWNLOAD_TIMEOUT}
     commit = _with_retries(lambda: api.repo_info(repository, **options).sha, url)
     if not commit:
         raise failed(f"{url}: the Hub names no commit for the revision", "HubError")
@@ -231,7 +272,8 @@ def list_files(url: str, revision: str | None) -> tuple[str, list[HubFile]]:
         entries = [entry for entry in list_tree(posixpath.dirname(path), False) if entry["path"] == path]
     if not entries:
         raise not_found(f"{url} is no file, and has none below it in commit {commit}", "NoSuchKey")
-    root = f"hf://{'' if kind == 'model' else f'{kind}s/'}{repository}@{commit}"
+    kind_prefix = "" if kind == "model" else f"{kind}s/"
+    root = f"hf://{kind_prefix}{repository}@{commit}"
     return path, [
         HubFile(
             url=f"{root}/{entry['path']}",

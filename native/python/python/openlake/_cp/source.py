@@ -113,21 +113,42 @@ def find_files(
     client: Client, source: str, target: str, revision: str | None, prefers_prefix: bool, is_wanted: Callable[[str], bool]
 ) -> tuple[list[File], bool]:
     """All files, whether selected or not, and whether `source` names a single one."""
-    is_into_folder = target.endswith("/") or (target.count("/") == 2 if is_url(target) else os.path.isdir(target))
-    name = os.path.basename(source) if is_into_folder else None
+    single_name = os.path.basename(source) if _is_folder(target) else None
     if is_url(source):
-        return _find_objects(client, source, name, prefers_prefix)
+        return _find_objects(client, source, single_name, prefers_prefix)
     if source.startswith("hf://"):
-        from .hub import list_files
-
-        path, listed = list_files(source, revision)
-        if listed[0].path == path:
-            return [File(listed[0].url, listed[0].size, name, listed[0])], True
-        return [File(each.url, each.size, each.path.removeprefix(posixpath.join(path, "")), each) for each in listed], False
+        return _find_on_hub(source, single_name, revision)
     if os.path.isdir(source):
-        walked = _walk(source, lambda path: is_wanted(os.path.relpath(path, source)))
-        return [File(path, size, path.removeprefix(os.path.join(source, ""))) for path, size in walked], False
-    return [File(source, 0, name, is_stream=True) if is_stream(source) else File(source, os.path.getsize(source), name)], True
+        return _find_in_folder(source, is_wanted), False
+    if is_stream(source):
+        return [File(source, 0, single_name, is_stream=True)], True
+    return [File(source, os.path.getsize(source), single_name)], True
+
+
+def _is_folder(target: str) -> bool:
+    if target.endswith("/"):
+        return True
+    if is_url(target):
+        has_no_key = target.count("/") == 2
+        return has_no_key
+    return os.path.isdir(target)
+
+
+def _find_on_hub(source: str, single_name: str | None, revision: str | None) -> tuple[list[File], bool]:
+    from .hub import list_files
+
+    path, listed = list_files(source, revision)
+    first = listed[0]
+    if first.path == path:
+        return [File(first.url, first.size, single_name, hub=first)], True
+    prefix = posixpath.join(path, "")
+    return [File(each.url, each.size, each.path.removeprefix(prefix), hub=each) for each in listed], False
+
+
+def _find_in_folder(folder: str, is_wanted: Callable[[str], bool]) -> list[File]:
+    walked = _walk(folder, lambda path: is_wanted(os.path.relpath(path, folder)))
+    prefix = os.path.join(folder, "")
+    return [File(path, size, path.removeprefix(prefix)) for path, size in walked]
 
 
 def read(client: Client, file: File) -> bytes:
@@ -141,25 +162,44 @@ def read(client: Client, file: File) -> bytes:
 
 def for_each(function: Callable[[File], T], files: list[File], prepare: Callable[[list[File]], object] = len) -> list[T]:
     """In parallel, and the small files first. `prepare` gets these before `function` does, in rounds."""
-    rounds, size = list[list[File]](), 0
+    small = [file for file in files if file.size <= SMALL_BYTES]
+    large = [file for file in files if file.size > SMALL_BYTES]
+    is_from_hub = bool(files) and files[0].hub is not None
+    small_at_once = _SMALL_AT_ONCE_FROM_HUB if is_from_hub else _SMALL_AT_ONCE
+    results = _for_each_prepared(function, _split_into_rounds(small), prepare, small_at_once)
+    return results + in_parallel(function, large, _LARGE_AT_ONCE)
+
+
+def _split_into_rounds(files: list[File]) -> list[list[File]]:
+    rounds: list[list[File]] = []
+    round_bytes = 0
     for file in files:
-        if file.size <= SMALL_BYTES:
-            if not rounds or len(rounds[-1]) == _FILES_PER_ROUND or size + file.size > _SMALL_BYTES_PER_ROUND:
-                rounds.append([])
-                size = 0
-            rounds[-1].append(file)
-            size += file.size
-    workers, lock, prepared = Workers(_ROUNDS_AHEAD), threading.Lock(), list[Future[object]]()
+        if not rounds or len(rounds[-1]) == _FILES_PER_ROUND or round_bytes + file.size > _SMALL_BYTES_PER_ROUND:
+            rounds.append([])
+            round_bytes = 0
+        rounds[-1].append(file)
+        round_bytes += file.size
+    return rounds
+
+
+def _for_each_prepared(
+    function: Callable[[File], T], rounds: list[list[File]], prepare: Callable[[list[File]], object], threads: int
+) -> list[T]:
+    workers = Workers(_ROUNDS_AHEAD)
+    lock = threading.Lock()
+    # By the number of the round, as far as they have begun.
+    preparations: list[Future[object]] = []
 
     def when_prepared(numbered: tuple[int, File]) -> T:
+        number, file = numbered
         with lock:
-            prepared.extend(workers.submit(prepare, ahead) for ahead in rounds[len(prepared) : numbered[0] + 1 + _ROUNDS_AHEAD])
-        result_of(prepared[numbered[0]])
-        return function(numbered[1])
+            for ahead in rounds[len(preparations) : number + 1 + _ROUNDS_AHEAD]:
+                preparations.append(workers.submit(prepare, ahead))
+        result_of(preparations[number])
+        return function(file)
 
-    small = [(number, file) for number, each in enumerate(rounds) for file in each]
+    numbered_files = [(number, file) for number, files in enumerate(rounds) for file in files]
     try:
-        results = in_parallel(when_prepared, small, _SMALL_AT_ONCE_FROM_HUB if files and files[0].hub else _SMALL_AT_ONCE)
+        return in_parallel(when_prepared, numbered_files, threads)
     finally:
         workers.cancel()
-    return results + in_parallel(function, [file for file in files if file.size > SMALL_BYTES], _LARGE_AT_ONCE)

@@ -23,56 +23,102 @@ _OPTIONAL_SETTINGS = {
 }
 
 
+def place_of(target: Target, file: File) -> str:
+    return target.root if file.name is None else target.place(file.name)
+
+
 def find_aliases(target: Target, found: list[File], is_wanted: Callable[[str], bool]) -> dict[File, Exception]:
     """The selected files that a link such as `latest` leads to the place of other files, with their error if they differ from these."""
     if target.is_bucket:
         return {}
     root = os.path.realpath(target.root)
-    real = {folder: os.path.realpath(os.path.join(root, folder)) for folder in set(map(folder_of, found)) if "\0" not in folder}
-    # `path_below` refuses the others.
-    inside = {folder: path[len(root) :].lstrip("/") for folder, path in real.items() if os.path.commonpath([root, path]) == root}
-    inside = {folder: place for folder, place in inside.items() if not folder or {"", ".", ".."}.isdisjoint(folder.split("/"))}
-    owners: dict[str, str] = {}
-    for folder in sorted(inside, key=lambda folder: (inside[folder] != folder, folder)):
-        owners.setdefault(inside[folder], folder)
+    folders = [folder for folder in set(map(folder_of, found)) if _is_plain_path(folder)]
+    real_paths = {folder: os.path.realpath(os.path.join(root, folder)) for folder in folders}
+    # `path_below` refuses the folders that lead out of the target.
+    places = {folder: path[len(root) :].lstrip("/") for folder, path in real_paths.items() if os.path.commonpath([root, path]) == root}
+    owners = _owners(places)
+
     aliases: dict[File, Exception] = {}
     for file in found:
-        folder, name = posixpath.split(str(file.name))
-        if (place := inside.get(folder, folder)) != folder and is_wanted(str(file.name)):
-            if owners[place] != folder or not is_wanted(posixpath.join(place, name)):
-                problem = f"a symbolic link leads {os.path.join(target.root, folder)} to {real[folder]}, which holds other files"
-                aliases[file] = failed(f"{problem}. Remove the link, or exclude this folder", "UnsafeKey")
+        folder, base = posixpath.split(str(file.name))
+        place = places.get(folder, folder)
+        if place == folder or not is_wanted(str(file.name)):
+            continue
+        may_write_through_link = owners[place] == folder and is_wanted(posixpath.join(place, base))
+        if not may_write_through_link:
+            problem = f"a symbolic link leads {os.path.join(target.root, folder)} to {real_paths[folder]}, which holds other files"
+            aliases[file] = failed(f"{problem}. Remove the link, or exclude this folder", "UnsafeKey")
     return aliases
+
+
+def _is_plain_path(folder: str) -> bool:
+    """`path_below` refuses any other."""
+    if not folder:
+        return True
+    return "\0" not in folder and {"", ".", ".."}.isdisjoint(folder.split("/"))
+
+
+def _owners(places: Mapping[str, str]) -> dict[str, str]:
+    """For each place, the one folder of the source that is written there: that of the same name, or else the first."""
+    owners = {place: folder for folder, place in places.items() if place == folder}
+    for folder in sorted(places):
+        owners.setdefault(places[folder], folder)
+    return owners
 
 
 def rounds(target: Target, files: list[File], source: str) -> list[list[File]]:
     """If one prefix is below the other, a file is copied before the one that replaces it."""
     if not target.is_bucket:
         return [files]
-    ours, theirs = source.removesuffix("/") + "/", target.place("")
-    if ours == theirs or {file.source for file in files}.isdisjoint(target.place(str(file.name)) for file in files):
+    source_prefix = source.removesuffix("/") + "/"
+    target_prefix = target.place("")
+    sources = {file.source for file in files}
+    replaces_sources = any(target.place(str(file.name)) in sources for file in files)
+    if source_prefix == target_prefix or not replaces_sources:
         return [files]
-    outer, inner = sorted((ours, theirs), key=len)
-    step, levels = inner[len(outer) :], dict[int, list[File]]()
+
+    outer, inner = sorted((source_prefix, target_prefix), key=len)
+    nested_folder = inner[len(outer) :]
+    by_depth: dict[int, list[File]] = {}
     for file in files:
-        level = 0
-        while str(file.name).startswith(step * (level + 1)):
-            level += 1
-        levels.setdefault(level, []).append(file)
-    return [levels[level] for level in sorted(levels, reverse=inner == theirs)]
+        depth = _count_repeats(nested_folder, str(file.name))
+        by_depth.setdefault(depth, []).append(file)
+    # From a/ to a/b/, the file a/x replaces a/b/x, which must have been copied to a/b/b/x before.
+    is_deepest_first = inner == target_prefix
+    return [by_depth[depth] for depth in sorted(by_depth, reverse=is_deepest_first)]
+
+
+def _count_repeats(start: str, name: str) -> int:
+    count = 0
+    while name.startswith(start * (count + 1)):
+        count += 1
+    return count
 
 
 def may_overwrite_sources(target: Target, sources: Mapping[str, str]) -> bool:
     """Whether an upload of these names may replace the only bytes of a source, as in a restore through a ReadOnly link to the backup."""
     source = next(iter(sources.values()), "")
-    if not (target.is_bucket and is_url(source)) or source.split("/")[2] == target.root.split("/")[2]:
+    if not (target.is_bucket and is_url(source)) or _bucket_of(source) == _bucket_of(target.root):
         return False
-    ours, theirs = (target.link_of(target.client._engine(), each) for each in (target.root, source))
-    if ours is not None and not ours.uploads or theirs is not None and theirs.mode == "Backup":
+    engine = target.client._engine()
+    # None stands for a link that may not be read.
+    target_link = target.link_of(engine, target.root)
+    source_link = target.link_of(engine, source)
+    if target_link is not None and not target_link.uploads:
         return False
-    if ours is None or theirs is None:
-        return theirs is None or bool(theirs.mode)
-    return not {ours.at_remote(target.place(name)) for name in sources}.isdisjoint(map(theirs.at_remote, sources.values()))
+    if source_link is None:
+        return True
+    # Such a bucket keeps its own bytes.
+    if source_link.mode == "Backup":
+        return False
+    if target_link is None:
+        return bool(source_link.mode)
+    uploaded = {target_link.at_remote(target.place(name)) for name in sources}
+    return any(source_link.at_remote(url) in uploaded for url in sources.values())
+
+
+def _bucket_of(url: str) -> str:
+    return url.split("/")[2]
 
 
 def warn_of_older_settings(target: Target, copied: set[str], found: set[str]) -> None:
@@ -81,20 +127,26 @@ def warn_of_older_settings(target: Target, copied: set[str], found: set[str]) ->
     def older_beside(name: str) -> list[str]:
         folder, base = posixpath.split(name)
         absent = {posixpath.join(folder, optional) for optional in _OPTIONAL_SETTINGS[base]} - found
+        if not absent:
+            return []
         with contextlib.suppress(OSError):
-            return sorted(absent & target.names_with(posixpath.join(folder, ""))) if absent else []
+            return sorted(absent & target.names_with(posixpath.join(folder, "")))
         return []
 
-    for older in in_parallel(older_beside, sorted(name for name in copied if name.rpartition("/")[2] in _OPTIONAL_SETTINGS)):
+    configs = sorted(name for name in copied if posixpath.basename(name) in _OPTIONAL_SETTINGS)
+    for older in in_parallel(older_beside, configs):
         if older:
             say(f"the source lacks these, and readers apply them to the copied model: {', '.join(map(target.place, older))}")
 
 
 def warn_of_older_weights(client: Client, place: str) -> None:
     """For the copy of one file, which may be one of several that make up a save."""
-    folder, name = posixpath.split(place)
-    if models := models_to_observe([name]):
-        with contextlib.suppress(OSError):
-            for _, others, warning in find_rivals(Target(client, folder or ".").observe(models), Change({name: "added"})):
-                if others:
-                    say(f"{place}: {warning.format(', '.join(others))}")
+    directory, name = posixpath.split(place)
+    models = models_to_observe([name])
+    if not models:
+        return
+    with contextlib.suppress(OSError):
+        folder = Target(client, directory or ".").observe(models)
+        for rivals in find_rivals(folder, Change({name: "added"})):
+            if rivals.names:
+                say(f"{place}: {rivals.warning.format(', '.join(rivals.names))}")

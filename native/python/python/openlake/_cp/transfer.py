@@ -30,14 +30,21 @@ _MD5_DIGITS = 32
 def are_equal_objects(client: Client, source: ObjectInfo, expected: int | None, target: str) -> bool:
     """`expected`: the CRC-64/NVME of the source."""
     copy, found = stat_with_checksum(client._engine(), target)
-    if source.size != copy.size or source.etag == copy.etag:
-        return source.size == copy.size
-    if None in (expected, found) and len(source.etag) == len(copy.etag) == _MD5_DIGITS:
+    if source.size != copy.size:
+        return False
+    if source.etag == copy.etag:
+        return True
+    lacks_crc = expected is None or found is None
+    are_digests = len(source.etag) == len(copy.etag) == _MD5_DIGITS
+    if lacks_crc and are_digests:
         return False
     # The copy of a multipart object has another ETag, and other clients store no CRC-64. To read costs less than to invalidate and write.
     with contextlib.suppress(OSError):
-        expected = read_crc64(client._engine, source.url) if expected is None else expected
-        return expected == (read_crc64(client._engine, target) if found is None else found)
+        if expected is None:
+            expected = read_crc64(client._engine, source.url)
+        if found is None:
+            found = read_crc64(client._engine, target)
+        return expected == found
     return False
 
 
@@ -109,25 +116,31 @@ def _write_hub_file(file: File, write: Callable[[bytes], object], advance: Progr
 
 
 def to_bucket(client: Client, file: File, url: str, advance: Progress) -> None:
-    headers = {"content-type": guessed} if (guessed := content_type_of(file.source if file.hub is None else file.hub.path)) else {}
+    content_type = content_type_of(file.source if file.hub is None else file.hub.path)
+    headers = {"content-type": content_type} if content_type else {}
     if file.hub is not None:
         with ObjectWriter(client._engine, url, headers={file.hub.digest_header: file.hub.digest, **headers}) as writer:
             _write_hub_file(file, writer.write, advance)
     elif is_url(file.source):
-        from .._server_copy import copy_on_server
-
-        info, engine = _current(client, file.source), client._engine()
-        try:
-            # The next run compares the CRC.
-            copy_on_server(engine, info, url, None, advance, asks_for_crc=True)
-        except PermissionError as error:
-            if getattr(error, "code", None) != "AccessDenied":
-                raise
-            # Only tags need more than the permissions to get and to put, and not every store names the action that it has denied.
-            copy_on_server(engine, info, url, {"x-amz-tagging-directive": "REPLACE"}, advance, asks_for_crc=True)
-            say(f"copied {file.source} without its tags: {error}")
+        _copy_object(client, file.source, url, advance)
     else:
         upload_file(client._engine, file.source, url, advance, headers)
+
+
+def _copy_object(client: Client, source: str, url: str, advance: Progress) -> None:
+    from .._server_copy import copy_on_server
+
+    info = _current(client, source)
+    engine = client._engine()
+    try:
+        # The next run compares the CRC.
+        copy_on_server(engine, info, url, None, advance, asks_for_crc=True)
+    except PermissionError as error:
+        if getattr(error, "code", None) != "AccessDenied":
+            raise
+        # Only tags need more than the permissions to get and to put, and not every store names the action that it has denied.
+        copy_on_server(engine, info, url, {"x-amz-tagging-directive": "REPLACE"}, advance, asks_for_crc=True)
+        say(f"copied {source} without its tags: {error}")
 
 
 def to_local(

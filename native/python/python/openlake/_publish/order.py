@@ -12,7 +12,7 @@ from .steps import Step
 # These tell readers that all below their folder is complete.
 MARKERS = (".metadata", "_SUCCESS")
 # The default `uploadLast` of a link, which can only keep the order of writes.
-LAST_SUFFIXES = (*MARKERS, ".index.json", "/" + CONFIG_NAME)
+_LAST_SUFFIXES = (*MARKERS, ".index.json", "/" + CONFIG_NAME)
 
 
 class _Stage(enum.IntEnum):
@@ -39,6 +39,10 @@ class Writes(NamedTuple):
     data: list[Step]
     # These tell readers that a folder is complete.
     completing: list[Step]
+
+
+def is_written_last(name: str) -> bool:
+    return f"/{name}".endswith(_LAST_SUFFIXES)
 
 
 def order_writes(names: Iterable[str], visible: Collection[str], gates: Collection[str]) -> Writes:
