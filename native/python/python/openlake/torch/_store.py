@@ -10,7 +10,7 @@ from .. import Client, ObjectInfo, _native
 from .._invalidation import exists
 from .._local_files import stat_with_checksum
 from .._publish.executor import Executor
-from .._publish.facts import Change, Folder, State
+from .._publish.facts import Change, Folder, Remote, State
 from .._publish.layout import Parts, lay_out, new_save_id, rename_in_index, with_id
 from .._publish.plan import plan_publish
 from .._publish.remote import observe_remote
@@ -37,19 +37,25 @@ def _compare(client: Client, url: str, parts: Parts) -> State:
     if not exists(client, url):
         return "added"
     with contextlib.suppress(OSError):
-        if len(parts) == 1 and (found := stat_with_checksum(client._engine(), url))[0].size == len(data := parts[0]):
-            info, crc64 = found
-            if hashlib.md5(data, usedforsecurity=False).hexdigest() == info.etag if crc64 is None else _native.crc64(data, 0) == crc64:
-                return "same"
+        if len(parts) == 1 and _has_content(client, url, parts[0]):
+            return "same"
     return "changed"
+
+
+def _has_content(client: Client, url: str, data: bytes) -> bool:
+    info, crc64 = stat_with_checksum(client._engine(), url)
+    if info.size != len(data):
+        return False
+    if crc64 is None:
+        return hashlib.md5(data, usedforsecurity=False).hexdigest() == info.etag
+    return _native.crc64(data, 0) == crc64
 
 
 class _Save(Executor):
     def __init__(self, target: Target, files: Mapping[str, Parts], change: Change, save_id: str) -> None:
         super().__init__(target)
         self._client, self._prefix, self._files, self._save_id = target.client, target.root, files, save_id
-        named = set[str]().union(*change.indexes.values())
-        self._movable = {name for name in named if SHARD.fullmatch(name) and change.files.get(name) == "added"}
+        self._movable = {name for name in change.indexed_shards() if SHARD.fullmatch(name) and change.files.get(name) == "added"}
         self._moved: dict[str, str] = {}
         self._guards: list[str] = []
         self._advance: Progress | None = None
@@ -123,19 +129,43 @@ def _warn_of_other_weights(client: Client, prefix: str, folder: Folder, has_inde
             warn(f"{prefix} has no index, so vLLM loads {', '.join(others)} together with {SINGLE_NAME}")
 
 
+def _refuse_preferred_layout(prefix: str, folder: Folder, saved: Mapping[str, Parts]) -> None:
+    preferred = sorted(name for name in folder.names if CONSOLIDATED.fullmatch(name) and name not in saved)
+    if preferred:
+        raise FileExistsError(f"{prefix} has {', '.join(preferred)}, which vLLM would load instead: delete it, or save to another prefix")
+
+
+def _compare_all(client: Client, prefix: str, saved: Mapping[str, Parts]) -> dict[str, State]:
+    """Without the shards, whose names are not chosen yet."""
+    names = [name for name in saved if not SHARD.fullmatch(name)]
+    states = in_parallel(lambda name: _compare(client, prefix + name, saved[name]), names)
+    return dict(zip(names, states, strict=True))
+
+
+def _observe_link(target: Target, folder: Folder, saved: Mapping[str, Parts], states: Mapping[str, State]) -> Remote:
+    # Beside other weights, shards get the save's ID, so no remote has their names.
+    state_of_shards = "changed" if folder.names else "added"
+    added = [name for name in saved if states.get(name, state_of_shards) == "added"]
+    present = [name for name, state in states.items() if state != "added"]
+    return observe_remote(target, [*present, *sorted(folder.names)], added)
+
+
 def store_files(client: Client, prefix: str, saved: Mapping[str, Parts], has_progress: bool, save_id: str = "") -> None:
     """Replaces a model, an adapter, a tokenizer or a pipeline. Its shards have their usual names, and `save_id` in their metadata."""
-    target, is_model, save_id = Target(client, prefix), SINGLE_NAME in saved or INDEX_NAME in saved, save_id or new_save_id()
+    target = Target(client, prefix)
+    save_id = save_id or new_save_id()
+    is_model = SINGLE_NAME in saved or INDEX_NAME in saved
+
     folder = target.observe(set(filter(None, map(whole_name, saved))))
-    if is_model and (preferred := sorted(set(filter(CONSOLIDATED.fullmatch, folder.names)).difference(saved))):
-        raise FileExistsError(f"{prefix} has {', '.join(preferred)}, which vLLM would load instead: delete it, or save to another prefix")
-    names = [name for name in saved if not SHARD.fullmatch(name)]
-    states = dict(zip(names, in_parallel(lambda name: _compare(client, prefix + name, saved[name]), names), strict=True))
-    added = [name for name in saved if states.get(name, "changed" if folder.names else "added") == "added"]
-    remote = observe_remote(target, [*(name for name in names if name not in added), *sorted(folder.names)], added)
+    if is_model:
+        _refuse_preferred_layout(prefix, folder, saved)
+    states = _compare_all(client, prefix, saved)
+    remote = _observe_link(target, folder, saved, states)
+
     files, change = lay_out(saved, states, folder, remote, save_id)
     save = _Save(target, files, change, save_id)
     written = save.store(plan_publish(folder, change, remote), has_progress)
+
     for warning in save.warnings:
         warn(warning)
     if is_model:
