@@ -2,6 +2,7 @@
 
 import contextlib
 import functools
+import itertools
 import json
 import random
 
@@ -9,6 +10,7 @@ import pytest
 from seed import SEED
 
 from openlake._invalidation import invalid_content
+from openlake._publish.checkpoints import plan_commit
 from openlake._publish.executor import Executor
 from openlake._publish.facts import Change, Folder, Remote
 from openlake._publish.layout import lay_out, with_id
@@ -269,3 +271,12 @@ def test_a_copy_deletes_only_what_the_replaced_index_names(others, copied, exclu
         {name for step in steps if step.action in kinds for name in step.names} for kinds in (["set_aside"], ["delete", "discard"])
     )
     assert (removed - aside, aside) == (set(deleted), set(renamed))
+
+
+def test_no_fact_changes_the_commit_of_a_distributed_checkpoint():
+    marker, unused = ".metadata", [f"{'a' * 32}-0.tensors"]
+    folders = [Folder(), Folder(is_listed=False), Folder({*OLD, INDEX, SINGLE}, {INDEX: OLD})]
+    remotes = itertools.starmap(Remote, itertools.product([False, True], repeat=len(Remote._fields)))
+    for folder, remote, state in itertools.product(folders, remotes, ["added", "changed"]):
+        change = Change({marker: state}, together=[marker], unused=unused)
+        assert plan_publish(folder, change, remote) == plan_commit(marker, unused), (folder, remote, state)

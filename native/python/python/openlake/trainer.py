@@ -16,13 +16,11 @@ from . import transformers as _patches  # noqa: F401 (without them, `save_model`
 from ._client import Client, client_or_default
 from ._errors import OpenLakeError
 from ._local_io import local_path
+from ._publish.checkpoints import plan_listed_upload
 from ._publish.executor import Executor
-from ._publish.facts import Change, Folder, Remote
-from ._publish.plan import plan_publish
 from ._publish.steps import Step
 from ._publish.target import Target
 from ._threads import in_parallel
-from ._weight_names import saved_models
 from .torch._process import warn, warn_if_cache
 
 __all__ = ["BucketCheckpoints"]
@@ -138,9 +136,7 @@ class _Upload(Executor):
     def publish(self, listed: list[str], on_disks: set[str]) -> None:
         """`listed` are in the bucket already. Those that are gone from the disks stay, unless new weights supersede them."""
         names = sorted(set[str]().union(*self._seen) - {_MARKER, _CLAIM})
-        change = Change(dict.fromkeys([*names, _MARKER], "added"), models=saved_models(names), may_remove=lambda name: name not in on_disks)
-        # The marker lists its files, so the remote needs no other protection.
-        steps = [step for step in plan_publish(Folder(listed), change, Remote()) if step.action != "warn"]
+        steps = plan_listed_upload(names, _MARKER, listed, kept=on_disks)
         removed = {name for step in steps if step.action in ("delete", "discard") for name in step.names}
         self._marker = "".join(f"{name}\n" for name in sorted({*names, *listed} - removed)).encode()
         self.run(steps)

@@ -2,6 +2,9 @@
 
 A publisher observes, plans and executes. Begin to read at `plan`.
 
+A save of a model (`torch/_store.py`) and a copy (`_cp/plan.py`) give the planner all facts. `checkpoints` says why a distributed
+checkpoint (`torch/_checkpoint_writer.py`) and one of the Trainer (`trainer.py`) need fewer.
+
 Observe
     target        the prefix or local folder, and what it holds
     remote        what the remote of its link may hold
@@ -15,6 +18,7 @@ Plan, in pure functions
     order           in which order the files are written
     removal         how the obsolete files go
     one_model       whether the resulting folder is ambiguous
+    checkpoints   the plans of both kinds of checkpoint
 Execute
     executor      carries out the steps. Each publisher adds how a file is written
     gates         invalidates files as late as possible, and restores them after a failure

@@ -19,9 +19,8 @@ from torch.futures import Future
 
 from .. import Client, OpenLakeError
 from .._errors import failed
+from .._publish.checkpoints import plan_commit
 from .._publish.executor import Executor
-from .._publish.facts import Change, Folder, Remote
-from .._publish.plan import plan_publish
 from .._publish.target import Target
 from .._write_quorum import refuses_writes
 from ._checkpoint_format import (
@@ -193,7 +192,7 @@ class StorageWriter(storage.StorageWriter):
             remaining = []
             _log.warning("Cannot delete the data that earlier saves have left at %s: %s", prefix, error)
         commit = _Commit(Target(client, prefix), encode_metadata(metadata, names, {*unused, *remaining}), unused, len(remaining))
-        commit.run(plan_publish(Folder(), Change({METADATA_NAME: "changed"}, unused=[each.name for each in unused]), Remote()))
+        commit.run(plan_commit(METADATA_NAME, unused=[each.name for each in unused]))
         if left := commit.remaining:
             _log.warning(
                 "Saved the checkpoint %s. Up to %d unused objects in unavailable erasure sets stay until the next save", prefix, left
