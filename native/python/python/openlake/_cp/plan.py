@@ -57,6 +57,7 @@ def plan_copy(scope: Scope, selection: Selection, comparisons: Comparisons) -> C
     # A file that is not compared yet is planned only for its turn.
     states: dict[str, State] = {name: comparisons.known_state(file) or "same" for name, file in ordered.items()}
     changing_sources = {name: file.source for name, file in together.items() if states[name] != "same"}
+    remote = _observe_link(scope.target, folder, {name: states[name] for name in together})
     change = Change(
         files=states,
         together=together.keys(),
@@ -64,9 +65,8 @@ def plan_copy(scope: Scope, selection: Selection, comparisons: Comparisons) -> C
         indexes={name: shards for name, shards in selection.indexes.items() if name in states},
         is_copy=True,
         may_remove=scope.may_remove,
+        may_invalidate=not may_overwrite_sources(scope.target, changing_sources),
     )
-    remote = observe_remote(scope.target, [*change.together_in("changed"), *sorted(folder.names)], change.together_in("added"))
-    change = change._replace(may_invalidate=not may_overwrite_sources(scope.target, changing_sources))
 
     steps = plan_publish(folder, change, remote)
     unordered = [file for file in selection.files if file.name not in ordered]
@@ -123,7 +123,14 @@ def _weights_and_last_files(selection: Selection) -> list[File]:
     return [file for file in selection.files if file.name in selection.weights or is_written_last(str(file.name))]
 
 
+def _observe_link(target: Target, folder: Folder, states: dict[str, State]) -> Remote:
+    changed = [name for name, state in states.items() if state == "changed"]
+    added = [name for name, state in states.items() if state == "added"]
+    return observe_remote(target, present=[*changed, *sorted(folder.names)], added=added)
+
+
 def _unprotected_remote(change: Change, remote: Remote) -> list[str]:
+    """Warns if old and new files may meet at a remote, because the plan may not invalidate them."""
     replaces_files = bool(change.together_in("changed"))
     changes_several = len(change.together_in("changed", "added")) > 1
     if remote.uploads and not change.may_invalidate and replaces_files and changes_several:

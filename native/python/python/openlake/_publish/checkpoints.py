@@ -2,7 +2,7 @@
 
 A reader of a model takes whatever has the usual names, so a model's plan depends on what the folder and its remote hold. A reader of a
 checkpoint takes only what its marker names, and fails or takes an earlier checkpoint if any of it is missing. So nothing is invalidated,
-and a save neither asks a remote nor waits for one.
+and a save does not wait for the uploads of a link.
 """
 
 from collections.abc import Collection, Sequence

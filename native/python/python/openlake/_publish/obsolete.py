@@ -38,8 +38,8 @@ def entries_of(obsolete: Iterable[Obsolete]) -> set[str]:
     return {name for old in obsolete for name in old.entries}
 
 
-def shards_of_all(obsolete: Iterable[Obsolete]) -> set[str]:
-    return {name for old in obsolete for name in old.shards}
+def files_of(obsolete: Iterable[Obsolete]) -> set[str]:
+    return {name for old in obsolete for name in (*old.entries, *old.shards)}
 
 
 class _Inventory:
@@ -67,27 +67,50 @@ def find_obsolete(folder: Folder, change: Change) -> list[Obsolete]:
     return [_obsolete_by(model, folder, change, inventory) for model in sorted(change.models)]
 
 
+class _Removable(NamedTuple):
+    entries: list[str]
+    shards: list[str]
+    # The indexes that go or are overwritten, and those of the shards that they name. These are known to be an earlier save.
+    proven: set[str]
+
+
 def _obsolete_by(model: str, folder: Folder, change: Change, inventory: _Inventory) -> Obsolete:
     foreign = _in_preferred_format(model, change, inventory) | _in_preferred_layout(model, change, inventory)
-    old = (inventory.by_model[model] | foreign) - inventory.in_use
-    old_entries = sorted(name for name in old if not SHARD.fullmatch(name))
+    superseded = (inventory.by_model[model] | foreign) - inventory.in_use
+    removable = _removable(model, superseded, folder, change, inventory)
+    return Obsolete(
+        model=model,
+        entries=removable.entries,
+        shards=removable.shards,
+        precious=_precious(removable, foreign, change, inventory),
+        unbound=_configs_to_unbind(model, removable.entries, folder, change),
+    )
+
+
+def _removable(model: str, superseded: set[str], folder: Folder, change: Change, inventory: _Inventory) -> _Removable:
+    """Adds the shards that the old indexes name, and omits what a filter or another index keeps."""
+    old_entries = sorted(name for name in superseded if not SHARD.fullmatch(name))
     entries = old_entries if _may_remove_whole(model, old_entries, folder, change) else []
 
-    # A shard goes only if all indexes that name it go, or are overwritten.
     overwritten = inventory.by_model[model].intersection(change.files)
     replaced_indexes = overwritten.union(entries).intersection(folder.indexes)
     named_shards = _present_shards(replaced_indexes, folder) - inventory.in_use
-    candidates = named_shards.union(filter(is_saved_shard, old)).difference(old_entries)
-    unneeded = [name for name in candidates if inventory.indexes_by_shard[name] <= replaced_indexes]
+    old_shards = named_shards.union(filter(is_saved_shard, superseded)).difference(old_entries)
+    # A shard stays as long as an index that names it does.
+    unneeded = [name for name in old_shards if inventory.indexes_by_shard[name] <= replaced_indexes]
     shards = sorted(filter(change.may_remove, unneeded))
+    return _Removable(entries, shards, proven=replaced_indexes | named_shards.intersection(shards))
 
-    def is_precious(name: str) -> bool:
+
+def _precious(removable: _Removable, foreign: set[str], change: Change, inventory: _Inventory) -> list[str]:
+    """Weights in another format or layout may be another model. And a copy, unlike a save, does not own the folder."""
+    precious = []
+    for name in (*removable.entries, *removable.shards):
         is_foreign = name in foreign or not foreign.isdisjoint(inventory.indexes_by_shard[name])
-        is_proven_replaced = name in replaced_indexes or (name in named_shards and name in shards)
-        return is_foreign or (change.is_copy and not is_proven_replaced)
-
-    precious = list(filter(is_precious, [*entries, *shards]))
-    return Obsolete(model, entries, shards, precious, _configs_to_unbind(model, entries, folder, change))
+        is_guess = change.is_copy and name not in removable.proven
+        if is_foreign or is_guess:
+            precious.append(name)
+    return precious
 
 
 def _in_preferred_format(model: str, change: Change, inventory: _Inventory) -> set[str]:

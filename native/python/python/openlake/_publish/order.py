@@ -1,4 +1,4 @@
-"""Decides the order of the writes: a file is written after all that it leads readers to."""
+"""Decides the order of the writes: a file that leads readers to others is written after them."""
 
 import enum
 import posixpath

@@ -1,7 +1,7 @@
 """Plans the steps that publish a folder. After each of them, a reader loads the previous save, the new one, or nothing."""
 
 from .facts import Change, Folder, Remote
-from .obsolete import Obsolete, entries_of, find_obsolete, shards_of_all
+from .obsolete import Obsolete, entries_of, files_of, find_obsolete
 from .one_model import find_rivals
 from .order import order_writes
 from .protection import Protection, choose_protection, protective_steps
@@ -16,6 +16,7 @@ def plan_publish(folder: Folder, change: Change, remote: Remote) -> list[Step]:
         *_preconditions(change, obsolete, protection),
         *protective_steps(protection, obsolete),
         *_writes_and_removals(change, obsolete, protection),
+        # The data of the previous checkpoint, which nothing names any more.
         Step("discard", sorted(change.unused)),
         *_warnings(folder, change, obsolete),
     ]
@@ -65,5 +66,5 @@ def _writes_and_removals(change: Change, obsolete: list[Obsolete], protection: P
 
 def _warnings(folder: Folder, change: Change, obsolete: list[Obsolete]) -> list[Step]:
     """For the weights that stay, although a reader may take them for the new ones."""
-    removed = entries_of(obsolete) | shards_of_all(obsolete)
-    return [Step("warn", rival.names, folder=rival.folder, warning=rival.warning) for rival in find_rivals(folder, change, removed)]
+    rivals = find_rivals(folder, change, removed=files_of(obsolete))
+    return [Step("warn", each.names, folder=each.folder, warning=each.warning) for each in rivals]
