@@ -9,11 +9,12 @@ import { type FieldSchema, schemaOfField } from './unknown-fields.ts';
 
 const LAST_APPLIED = 'kubectl.kubernetes.io/last-applied-configuration';
 
-type Stored = { readonly spec?: unknown; readonly metadata?: { readonly annotations?: Readonly<Record<string, string>> } };
+type Stored = { readonly spec?: unknown; readonly metadata?: object | undefined };
 
 /** The resource's spec, with the nulls that `schema` refuses and those in the conditions of an Allow. */
 export function specAsWritten(schema: object, { spec, metadata }: Stored): unknown {
-  const manifest = parseJson(metadata?.annotations?.[LAST_APPLIED] ?? '{}');
+  const text = fieldOf(fieldOf(metadata, 'annotations'), LAST_APPLIED);
+  const manifest = typeof text === 'string' ? parseJson(text) : undefined;
   return restore(schema, spec, fieldOf(manifest, 'spec'));
 }
 

@@ -26,17 +26,12 @@ export async function reportOutcome(member: Member, outcome: Outcome, { client, 
   const { ready, stalledFor: reason = ready.reason } = outcome;
   const from = { previous: previous.conditions ?? [], generation, nowMs: nowMs() };
   const [was, wasStalled] = [conditionOf(previous, 'Ready'), conditionOf(previous, 'Stalled')];
-  const isAwaited = endedBy(ready.reason) === 'waiting';
-  const isWaiting = isAwaited && was?.reason === ready.reason && was.observedGeneration === generation;
-  const isStalled = outcome.isStalled === true || (isWaiting && from.nowMs - Date.parse(was.lastTransitionTime) > DEADLINE_MS);
+  const waitedMs = was !== undefined && continuesWait(member, ready) ? from.nowMs - Date.parse(was.lastTransitionTime) : 0;
+  const isStalled = outcome.isStalled === true || waitedMs > DEADLINE_MS;
   if (isStalled && (wasStalled?.reason !== reason || wasStalled.observedGeneration !== generation))
     record(about, { type: 'Warning', reason, message: ready.message });
   const stalled: Finding = isStalled ? { ...ready, reason, status: true } : no('NotStalled');
-  // The deadline counts from this transition, so a new wait must not inherit the time of an earlier failure.
-  const beginsWait = isAwaited && !isWaiting;
-  // Nor must the grace period of a namespace, which a restarted operator counts from there.
-  const beginsLapse = isLapse(ready) && !isLapse(was);
-  const fromReady = beginsWait || beginsLapse ? { ...from, previous: [] } : from;
+  const fromReady = startsClock(member, ready) ? { ...from, previous: [] } : from;
   const conditions = [writeCondition('Ready', ready, fromReady), writeCondition('Stalled', stalled, from)];
   const status = { ...(outcome.status ?? previous), observedGeneration: generation, conditions };
   try {
@@ -48,6 +43,18 @@ export async function reportOutcome(member: Member, outcome: Outcome, { client, 
   }
   const regularMs = !member.isDeleted && (ready.status === true || outcome.isStalled === true) ? STEADY_MS : WAITING_MS;
   return Math.min(regularMs, outcome.requeueAfterMs ?? regularMs);
+}
+
+function continuesWait({ status, generation }: Member, ready: Finding): boolean {
+  const was = conditionOf(status, 'Ready');
+  return endedBy(ready.reason) === 'waiting' && was?.reason === ready.reason && was.observedGeneration === generation;
+}
+
+/** A wait's deadline and a namespace's grace period count from the transition, so they must not inherit the time of an earlier failure. */
+function startsClock(member: Member, ready: Finding): boolean {
+  const beginsWait = endedBy(ready.reason) === 'waiting' && !continuesWait(member, ready);
+  const beginsLapse = isLapse(ready) && !isLapse(conditionOf(member.status, 'Ready'));
+  return beginsWait || beginsLapse;
 }
 
 /** The outcome for a failed request. Rethrows all other errors. */

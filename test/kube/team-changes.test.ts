@@ -17,6 +17,11 @@ const allowedNamespaces = { from: 'Selector', selector: { matchLabels: { team: '
 const SPEC = { version: '0.1.0', pools: FOUR_NODE_POOLS, io: { memory: '128Mi', cores: 1 }, allowedNamespaces };
 const READ_WRITE = { name: 'data', access: 'ReadWrite' };
 
+const allowIf = (Condition: unknown) => ({
+  Version: '2012-10-17',
+  Statement: [{ Effect: 'Allow', Principal: '*', Action: 's3:ListBucket', Resource: 'arn:aws:s3:::data', Condition }],
+});
+
 const folder = scratchFolder('openlake-team-changes-');
 const ca = new CertificateAuthority(folder, 'ours');
 let cluster: KubeCluster;
@@ -141,10 +146,6 @@ describe('changes to a cluster with a team', () => {
   });
 
   test('an Allow whose condition has lost its value lets nobody in', async () => {
-    const allowIf = (Condition: unknown) => ({
-      Version: '2012-10-17',
-      Statement: [{ Effect: 'Allow', Principal: '*', Action: 's3:ListBucket', Resource: 'arn:aws:s3:::data', Condition }],
-    });
     const withoutAddress = { IpAddress: { 'aws:SourceIp': null } };
     // The merge patch of Helm 3 leaves no annotation.
     const updates = [
