@@ -63,6 +63,7 @@ mod import {
 /// Compares both sides, and repairs the remote.
 mod verification {
     pub mod audit;
+    mod compare_key;
     pub mod verify;
 }
 
@@ -78,6 +79,7 @@ mod upload {
     pub mod failed;
     pub mod flush;
     pub mod holds;
+    mod multipart;
     pub mod plan;
     pub mod receipt;
     pub mod round;

@@ -191,7 +191,8 @@ impl State {
 
     fn comparison(&self, key: usize) -> Comparison {
         let ours = Ours {
-            etags: [Some(Theirs::default().etag); 2],
+            given_etag: Some(Theirs::default().etag),
+            own_etag: Some(Theirs::default().etag),
             has_data: true,
             is_due_to_expire: self.has_expired(),
             is_expiration_confirmed: self.is_confirmed,

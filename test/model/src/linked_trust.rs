@@ -143,7 +143,8 @@ impl State {
         let (etag, written_ms) = (|bytes: Bytes| ([bytes as u8; 16], 0), |bytes: Bytes| 1000 * bytes as u64);
         let is_pending = self.records[key] == Record::Unsent;
         let ours = Ours {
-            etags: [(!is_pending).then(|| etag(Bytes::Ours)), Some(etag(Bytes::Ours))],
+            given_etag: (!is_pending).then(|| etag(Bytes::Ours)),
+            own_etag: Some(etag(Bytes::Ours)),
             written_ms: written_ms(Bytes::Ours),
             seen_ms: written_ms(Bytes::Ours),
             has_data: true,

@@ -1,5 +1,7 @@
 //! Compares a record with what the remote has under its key. Pure, and free of dependencies, because the model compiles it too.
 
+use std::cmp::Ordering;
+
 pub type Headers<'text> = Vec<(&'text str, &'text str)>;
 /// Its digest and its count of parts.
 pub type Etag = ([u8; 16], u16);
@@ -7,8 +9,10 @@ pub type Etag = ([u8; 16], u16);
 #[derive(Clone, Default)]
 pub struct Ours<'text> {
     pub size: u64,
-    /// The ETag that a remote has given these bytes, and their own. A tombstone has neither.
-    pub etags: [Option<Etag>; 2],
+    /// The ETag that a remote has given these bytes. A tombstone has none.
+    pub given_etag: Option<Etag>,
+    /// Their ETag in this cluster. A tombstone has none.
+    pub own_etag: Option<Etag>,
     pub headers: Headers<'text>,
     pub written_ms: u64,
     /// Up to then, the remote's object is known to be unchanged.
@@ -84,40 +88,53 @@ pub fn compare(ours: &Ours<'_>, theirs: Option<&Theirs<'_>>) -> Comparison {
             Comparison::Missing
         };
     };
-    let has_bytes = ours.size == theirs.size && ours.etags.contains(&Some(theirs.etag));
-    let is_cut = ours.has_data && !ours.is_pending && ours.size != theirs.size && ours.etags[0] == Some(theirs.etag);
+    let has_given_etag = ours.given_etag == Some(theirs.etag);
+    let has_bytes = ours.size == theirs.size && (has_given_etag || ours.own_etag == Some(theirs.etag));
+    let is_cut = ours.has_data && !ours.is_pending && ours.size != theirs.size && has_given_etag;
+    if is_cut || (has_bytes && ours.is_damaged) {
+        return Comparison::Damaged;
+    }
+    if !has_bytes {
+        return compare_ages(ours, theirs);
+    }
+    let has_headers = !lacks_any(&theirs.headers, &ours.headers);
+    let was_stored_again = theirs.modified_ms > ours.seen_ms;
+    match (has_headers, was_stored_again) {
+        (true, false) => Comparison::Same,
+        (true, true) => Comparison::Touched,
+        // A pending version with further headers is another version of the same bytes.
+        (false, _) if ours.is_pending => compare_ages(ours, theirs),
+        (false, false) => Comparison::HeadersLost,
+        (false, true) => Comparison::HeadersChanged,
+    }
+}
+
+/// For a remote object that is another version than ours.
+fn compare_ages(ours: &Ours<'_>, theirs: &Theirs<'_>) -> Comparison {
     // The remote's time has whole seconds.
     let second = |time_ms: u64| time_ms / 1000;
     let is_earlier_upload = theirs
         .own_stamp_ms
         .is_some_and(|stamp_ms| stamp_ms < ours.written_ms || ours.is_pending);
     let is_late = ours.was_in_doubt && ours.has_data && second(theirs.modified_ms) >= second(ours.seen_ms);
-    match (
-        has_bytes,
-        lacks_any(&theirs.headers, &ours.headers),
-        theirs.modified_ms > ours.seen_ms,
-    ) {
-        _ if is_cut || has_bytes && ours.is_damaged => Comparison::Damaged,
-        (true, false, false) => Comparison::Same,
-        (true, false, true) => Comparison::Touched,
-        (true, true, false) if !ours.is_pending => Comparison::HeadersLost,
-        (true, true, true) if !ours.is_pending => Comparison::HeadersChanged,
-        _ if is_earlier_upload && is_late => Comparison::LateUpload,
-        // Where both sides give the same ETags, a stamp that does not fit shows a rewrite.
-        _ if is_earlier_upload && (ours.is_pending || ours.etags[0] != ours.etags[1] || theirs.fitting_stamp_ms.is_some()) => {
-            Comparison::Older
-        }
-        // An earlier link has transferred this version, so someone may have restored another, whatever its time.
-        _ if ours.is_pending && ours.etags[0].is_some() => Comparison::Newer,
-        _ if second(theirs.modified_ms) < second(ours.written_ms) => Comparison::Older,
-        // A copy keeps its stamp, so that only decides within a second.
-        _ if second(theirs.modified_ms) == second(ours.written_ms)
-            && theirs.own_stamp_ms.is_none()
-            && theirs.fitting_stamp_ms.is_some_and(|stamp_ms| stamp_ms <= ours.written_ms) =>
-        {
-            Comparison::Older
-        }
-        _ => Comparison::Newer,
+    if is_earlier_upload && is_late {
+        return Comparison::LateUpload;
+    }
+    // Where both sides give the same ETags, a stamp that does not fit shows a rewrite.
+    let is_rewritten = !ours.is_pending && ours.given_etag == ours.own_etag && theirs.fitting_stamp_ms.is_none();
+    if is_earlier_upload && !is_rewritten {
+        return Comparison::Older;
+    }
+    // An earlier link has transferred this version, so someone may have restored another, whatever its time.
+    if ours.is_pending && ours.given_etag.is_some() {
+        return Comparison::Newer;
+    }
+    // A copy keeps its stamp, so that only decides within a second.
+    let has_older_stamp = theirs.own_stamp_ms.is_none() && theirs.fitting_stamp_ms.is_some_and(|stamp_ms| stamp_ms <= ours.written_ms);
+    match second(theirs.modified_ms).cmp(&second(ours.written_ms)) {
+        Ordering::Less => Comparison::Older,
+        Ordering::Equal if has_older_stamp => Comparison::Older,
+        Ordering::Equal | Ordering::Greater => Comparison::Newer,
     }
 }
 

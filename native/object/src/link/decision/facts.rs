@@ -103,7 +103,8 @@ impl Link {
         let given = mark.filter(|mark| !mark.etag.is_empty()).map(|mark| parse_etag(mark.etag));
         Ours {
             size: head.size,
-            etags: [given, is_object.then_some((head.etag, head.etag_parts))],
+            given_etag: given,
+            own_etag: is_object.then_some((head.etag, head.etag_parts)),
             headers: comparable(headers_of(head)),
             written_ms: last_modified_ms(head),
             seen_ms: seen_ms(head),

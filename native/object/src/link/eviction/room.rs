@@ -9,6 +9,7 @@ use crate::link::coordination::records::own_row;
 use crate::link::eviction::evict::{Victim, evict_all, partial_fetches};
 use crate::link::record::failure::{Cause, Failure};
 use crate::metadata::link_mark::is_stub;
+use openlake_drive::Ballot;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -218,52 +219,97 @@ struct Candidates {
 }
 
 async fn candidates(link: &Link, demand: &Demand) -> Result<Candidates, StoreError> {
-    let (reads, now) = (link.reports(true).await.reads, link.coordinator().runtime.now());
+    let reads = link.reports(true).await.reads;
+    let now = link.coordinator().runtime.now();
     link.room.kept.borrow_mut().retain(|_, until| now < *until);
-    let (mut coldest, mut chosen, mut evictable, mut pending) = (BTreeMap::new(), 0, 0, 0);
-    let mut retried = 0;
-    let mut offer = |victim: Victim| {
-        if let Some(until) = link.room.kept.borrow().get(&victim.origin) {
-            retried += u64::from(until.since(now) <= RETRIED_AFTER) * demand.unit.of(victim.bytes);
-            return;
-        }
-        (chosen, evictable) = (chosen + demand.unit.of(victim.bytes), evictable + demand.unit.of(victim.bytes));
-        let used_ms = victim.origin.time_ms().max(reads.last_ms(link.bucket.id, &victim.key));
-        coldest.insert((used_ms, victim.origin), victim);
-        while coldest
-            .last_key_value()
-            .is_some_and(|(_, last)| chosen - demand.unit.of(last.bytes) >= demand.wanted)
-            || coldest.len() > MAX_VICTIMS
-        {
-            chosen -= coldest.pop_last().map_or(0, |(_, last)| demand.unit.of(last.bytes));
+    let mut coldest = Coldest::new(demand);
+    let mut soon_retried = 0;
+    let mut offer = |victim: Victim| match link.room.kept.borrow().get(&victim.origin) {
+        Some(until) if until.since(now) <= RETRIED_AFTER => soon_retried += demand.unit.of(victim.bytes),
+        Some(_) => {}
+        None => {
+            let used_ms = victim.origin.time_ms().max(reads.last_ms(link.bucket.id, &victim.key));
+            coldest.add(used_ms, victim);
         }
     };
     let partial = partial_fetches(link, "").await?.into_iter();
     partial.filter(|victim| !link.settings.is_pinned(&victim.key)).for_each(&mut offer);
-    let (mut next, stuck) = (Some(String::new()), link.state().await?.stuck);
+    let awaiting_upload = offer_objects(link, demand.unit, &mut offer).await?;
+    let recent_ms = link.coordinator().wall_ms().saturating_sub(RECENT_MS);
+    Ok(Candidates {
+        evictable: coldest.offered,
+        victims: coldest.into_victims(recent_ms),
+        pending: awaiting_upload + soon_retried,
+    })
+}
+
+/// Offers each object that can be evicted now. Returns how much can be once it is uploaded.
+async fn offer_objects(link: &Link, unit: Unit, offer: &mut impl FnMut(Victim)) -> Result<u64, StoreError> {
+    let stuck = link.state().await?.stuck;
+    let mut awaiting_upload = 0;
+    let mut next = Some(String::new());
     while let Some(after) = next {
         let page = link.page("", &after).await?;
         for (key, head) in page.rows.iter().map(|(key, head)| own_row(key, head)) {
             if link.is_pending(&head) && !link.settings.is_pinned(&key) && stuck.iter().all(|note| note.key != key) {
-                pending += demand.unit.of(head.size);
+                awaiting_upload += unit.of(head.size);
             }
-            let victim = Victim::of(link, key, head).filter(|victim| demand.unit.of(victim.bytes) > 0);
-            victim.into_iter().for_each(&mut offer);
+            if let Some(victim) = Victim::of(link, key, head).filter(|victim| unit.of(victim.bytes) > 0) {
+                offer(victim);
+            }
         }
         next = page.end;
     }
-    pending += retried;
-    let (recent_ms, mut taken) = (link.coordinator().wall_ms().saturating_sub(RECENT_MS), 0);
-    let is_taken = |((used_ms, _), victim): &((u64, _), Victim)| {
-        taken += demand.unit.of(victim.bytes);
-        taken - demand.unit.of(victim.bytes) < demand.needed || *used_ms < recent_ms
-    };
-    let victims = coldest.into_iter().take_while(is_taken).map(|(_, victim)| victim).collect();
-    Ok(Candidates {
-        victims,
-        evictable,
-        pending,
-    })
+    Ok(awaiting_upload)
+}
+
+/// The least recently used objects, as many as a demand wants. Amounts are in its unit.
+struct Coldest<'demand> {
+    demand: &'demand Demand,
+    /// By the time of their last use.
+    victims: BTreeMap<(u64, Ballot), Victim>,
+    chosen: u64,
+    offered: u64,
+}
+
+impl<'demand> Coldest<'demand> {
+    fn new(demand: &'demand Demand) -> Self {
+        Coldest {
+            demand,
+            victims: BTreeMap::new(),
+            chosen: 0,
+            offered: 0,
+        }
+    }
+
+    fn add(&mut self, used_ms: u64, victim: Victim) {
+        let Demand { unit, wanted, .. } = *self.demand;
+        self.offered += unit.of(victim.bytes);
+        self.chosen += unit.of(victim.bytes);
+        self.victims.insert((used_ms, victim.origin), victim);
+        while let Some((_, warmest)) = self.victims.last_key_value() {
+            let without_warmest = self.chosen - unit.of(warmest.bytes);
+            if without_warmest < wanted && self.victims.len() <= MAX_VICTIMS {
+                break;
+            }
+            self.victims.pop_last();
+            self.chosen = without_warmest;
+        }
+    }
+
+    /// Coldest first. Those that were used since `recent_ms` are taken only as far as they are needed.
+    fn into_victims(self, recent_ms: u64) -> Vec<Victim> {
+        let mut victims = Vec::new();
+        let mut taken = 0;
+        for ((used_ms, _), victim) in self.victims {
+            if taken >= self.demand.needed && used_ms >= recent_ms {
+                break;
+            }
+            taken += self.demand.unit.of(victim.bytes);
+            victims.push(victim);
+        }
+        victims
+    }
 }
 
 /// Refuses a warm-up of so many bytes that would evict its own objects.

@@ -24,6 +24,17 @@ struct Piece {
     refusal: Option<String>,
 }
 
+/// The parts of a large stub from `first_part` on, but at least its last one. Any other object is one piece.
+fn pieces_of(key: Bytes, head: Head, first_part: u16) -> impl Iterator<Item = Piece> {
+    let count = Parts::of(head.size).filter(|_| is_stub(&head)).map_or(0, Parts::count);
+    let object = Rc::new((key, head));
+    (first_part.min(count)..=count).map(move |number| Piece {
+        object: object.clone(),
+        number,
+        refusal: None,
+    })
+}
+
 impl Link {
     /// Returns whether all objects are stored, or skipped.
     pub async fn warm(&self, prefix: &str, progress: &mut Progress) -> Result<bool, StoreError> {
@@ -48,9 +59,16 @@ impl Link {
         }
     }
 
+    /// Fetches up to `most` pieces at once, and notes them in their order.
     async fn warm_all(&self, prefix: &str, most: usize, progress: &mut Progress) -> Result<(), Failure> {
-        let (resumed, parts_done) = (progress.version, progress.count as u16);
+        let (begun_version, parts_done) = (progress.version, progress.count as u16);
+        // The listing runs ahead of `progress`, and leaves here why it has skipped a key.
         let unknown = RefCell::new(String::new());
+        let note_unknown = |progress: &mut Progress| {
+            if !unknown.borrow().is_empty() {
+                progress.refusal = unknown.take();
+            }
+        };
         let pages = stream::try_unfold(Some(progress.after.clone()), async |after| match after {
             Some(after) => {
                 let (page, skipped) = (self.page(prefix, &after).await?, Skipped::new(self, Work::Fetch));
@@ -62,54 +80,63 @@ impl Link {
         });
         let objects = pages.map_ok(|rows| stream::iter(rows).map(Ok::<_, Failure>)).try_flatten();
         let objects = objects.map_ok(|(key, head)| self.with_headers(key, head)).try_buffered(most);
-        let pieces = objects.map_ok(|object| {
-            let count = Parts::of(object.1.size).filter(|_| is_stub(&object.1)).map_or(0, Parts::count);
-            let first = if object.1.origin.clock == resumed { parts_done + 1 } else { 1 };
-            let object = Rc::new(object);
-            let pieces = (first.min(count)..=count).map(move |number| (object.clone(), number, None));
-            stream::iter(pieces).map(|(object, number, refusal)| Ok::<_, Failure>(Piece { object, number, refusal }))
+        let pieces = objects.map_ok(|(key, head)| {
+            let first_part = if head.origin.clock == begun_version { parts_done + 1 } else { 1 };
+            stream::iter(pieces_of(key, head, first_part)).map(Ok::<_, Failure>)
         });
         let mut fetched = pin!(pieces.try_flatten().map_ok(|piece| self.fetch_piece(piece)).try_buffered(most));
-        while let Some(Piece { object, number, refusal }) = fetched.try_next().await? {
-            let (key, head) = &*object;
-            if !unknown.borrow().is_empty() {
-                progress.refusal = unknown.take();
-            }
-            if let Some(text) = refusal {
-                progress.after = String::from_utf8_lossy(key).into_owned();
-                (progress.refusal, progress.partial_bytes) = (format!("{}: {text}", progress.after), 0);
-                continue;
-            }
-            // An earlier part was refused.
-            if progress.after.as_bytes() == key {
-                continue;
-            }
-            let parts = Parts::of(head.size).filter(|_| number > 0);
-            if let Some(parts) = parts.filter(|parts| number < parts.count()) {
-                (progress.version, progress.count, progress.partial_bytes) = (head.origin.clock, number.into(), parts.span(number).end);
-                continue;
-            }
-            let completed = match parts {
-                Some(_) => self.run_joined(key, Task::Complete { stub: head.origin }).await,
-                None => Ok(Outcome::Done),
-            };
-            // Any failure from here on begins the object again, as parts may have been evicted.
-            (progress.version, progress.count, progress.partial_bytes) = (0, 0, 0);
-            let name = String::from_utf8_lossy(key).into_owned();
-            match completed {
-                Err(failure) if failure.cause == Cause::Rejected => progress.refusal = format!("{name}: {}", failure.text),
-                completed if parts.is_some() && self.current(key).await?.is_some_and(|current| is_stub(&current)) => {
-                    return Err(completed.err().unwrap_or_else(Failure::superseded));
-                }
-                _ => (progress.objects, progress.bytes) = (progress.objects + 1, progress.bytes + head.size),
-            }
-            // Otherwise what was local already would give way to the rest.
-            self.context.node.note_read(self.bucket.id, key, self.coordinator().wall_ms());
-            progress.after = name;
+        while let Some(piece) = fetched.try_next().await? {
+            note_unknown(progress);
+            self.note_piece(piece, progress).await?;
         }
-        if !unknown.borrow().is_empty() {
-            progress.refusal = unknown.take();
+        note_unknown(progress);
+        Ok(())
+    }
+
+    async fn note_piece(&self, Piece { object, number, refusal }: Piece, progress: &mut Progress) -> Result<(), Failure> {
+        let (key, head) = &*object;
+        if let Some(text) = refusal {
+            progress.after = String::from_utf8_lossy(key).into_owned();
+            progress.refusal = format!("{}: {text}", progress.after);
+            progress.partial_bytes = 0;
+            return Ok(());
         }
+        let was_earlier_part_refused = progress.after.as_bytes() == key;
+        if was_earlier_part_refused {
+            return Ok(());
+        }
+        let parts = Parts::of(head.size).filter(|_| number > 0);
+        if let Some(parts) = parts.filter(|parts| number < parts.count()) {
+            progress.version = head.origin.clock;
+            progress.count = number.into();
+            progress.partial_bytes = parts.span(number).end;
+            return Ok(());
+        }
+        self.finish_object((key, head), parts.is_some(), progress).await
+    }
+
+    /// After its last piece. An object that was fetched in parts is completed first.
+    async fn finish_object(&self, (key, head): (&Bytes, &Head), has_parts: bool, progress: &mut Progress) -> Result<(), Failure> {
+        let completed = match has_parts {
+            true => self.run_joined(key, Task::Complete { stub: head.origin }).await,
+            false => Ok(Outcome::Done),
+        };
+        // Any failure from here on begins the object again, as parts may have been evicted.
+        (progress.version, progress.count, progress.partial_bytes) = (0, 0, 0);
+        let name = String::from_utf8_lossy(key).into_owned();
+        match completed {
+            Err(failure) if failure.cause == Cause::Rejected => progress.refusal = format!("{name}: {}", failure.text),
+            completed if has_parts && self.current(key).await?.is_some_and(|current| is_stub(&current)) => {
+                return Err(completed.err().unwrap_or_else(Failure::superseded));
+            }
+            _ => {
+                progress.objects += 1;
+                progress.bytes += head.size;
+            }
+        }
+        // Otherwise what was local already would give way to the rest.
+        self.context.node.note_read(self.bucket.id, key, self.coordinator().wall_ms());
+        progress.after = name;
         Ok(())
     }
 

@@ -39,52 +39,22 @@ impl Context {
         let (id, binding) = match first.link {
             Some(view) => {
                 let known = self.link(name).await?;
-                let mut binding = known.binding.clone();
-                if is_forced {
-                    let remote = known.any_remote().await?;
-                    require_same_remote(&known, remote.endpoint()).await?;
-                    if known.check_endpoint(&*remote).is_err() {
-                        self.probe(name, &known.settings.target).await?;
-                    }
-                    binding = binding.with_endpoint(remote.endpoint(), 0, buckets.coordinator.wall_ms());
-                }
-                binding.confirmed_expirations = confirmed_expirations(&known, &wanted, &binding.endpoint);
-                binding.is_guard_inherited &= wanted.guards_fetched.is_none();
+                let binding = self.rebind(&known, &wanted, is_forced).await?;
                 wanted.guards_fetched = wanted.guards_fetched.or(known.settings.guards_fetched);
                 if known.settings == wanted && known.binding == binding && !view.is_unlinking {
                     return bring_into_force(buckets, name, first).await;
                 }
                 check_target(name, &known.settings.target, &wanted.target)?;
-                // What the remote has lost so far must not look like its changes.
-                if mode.imports() && (!view.mode.imports() || binding.endpoint != known.binding.endpoint) {
-                    Health::update(&known, &|health| health.is_wary = true).await?;
-                }
-                if mode.uploads() && binding.endpoint != known.binding.endpoint {
-                    Health::update(&known, &|health| health.running = Some(Verification::default())).await?;
-                }
-                if wanted.mirrors_deletes && !view.mirrors_deletes && view.mode.uploads() {
-                    require_settled_deletes(&known).await?;
-                }
+                prepare_change(&known, view, &wanted, &binding).await?;
                 (view.id, binding)
             }
-            None if mode == Mode::ReadOnly && self.has_objects(first).await? => {
-                return Err(StoreError::invalid_state(format!(
-                    "The bucket {name} has objects, expected an empty one for the mode ReadOnly."
-                )));
-            }
-            None => {
-                let endpoint = self.probe(name, &wanted.target).await?;
-                let ballot = buckets.coordinator.next_ballot(first.revision);
-                let compare_before_ms = if is_forced { 0 } else { ballot.time_ms() };
-                let mut binding = Binding::default().with_endpoint(&endpoint, compare_before_ms, 0);
-                binding.confirmed_expirations.clone_from(&wanted.remote_expirations);
-                (ballot.clock, binding)
-            }
+            None => self.bind(name, first, &wanted, is_forced).await?,
         };
-        if mode == Mode::WriteBack && !is_forced && first.link.is_none_or(|view| view.mode != mode) {
+        let previous_mode = first.link.map(|view| view.mode);
+        if mode == Mode::WriteBack && !is_forced && previous_mode != Some(mode) {
             self.require_no_expiration(name, &wanted.target).await?;
         }
-        if mode.uploads() && !first.link.is_some_and(|view| view.mode.uploads()) {
+        if mode.uploads() && !previous_mode.is_some_and(|previous| previous.uploads()) {
             self.require_durable_remote(name, &wanted.target).await?;
         }
         let text = Some(wanted.encode(&binding).into());
@@ -95,12 +65,48 @@ impl Context {
             mirrors_deletes: wanted.mirrors_deletes,
             is_unlinking: false,
         };
+        self.commit_link(name, first, link).await
+    }
+
+    /// The ID and the binding of a new link.
+    async fn bind(&self, name: &str, bucket: BucketView, wanted: &LinkSettings, is_forced: bool) -> Result<(u64, Binding), StoreError> {
+        if wanted.target.mode == Mode::ReadOnly && self.has_objects(bucket).await? {
+            return Err(StoreError::invalid_state(format!(
+                "The bucket {name} has objects, expected an empty one for the mode ReadOnly."
+            )));
+        }
+        let endpoint = self.probe(name, &wanted.target).await?;
+        let ballot = self.store.buckets.coordinator.next_ballot(bucket.revision);
+        let compare_before_ms = if is_forced { 0 } else { ballot.time_ms() };
+        let mut binding = Binding::default().with_endpoint(&endpoint, compare_before_ms, 0);
+        binding.confirmed_expirations.clone_from(&wanted.remote_expirations);
+        Ok((ballot.clock, binding))
+    }
+
+    /// The binding of a link that changes. Only force moves it to the remote's present endpoint.
+    async fn rebind(&self, known: &Link, wanted: &LinkSettings, is_forced: bool) -> Result<Binding, StoreError> {
+        let mut binding = known.binding.clone();
+        if is_forced {
+            let remote = known.any_remote().await?;
+            require_same_remote(known, remote.endpoint()).await?;
+            if known.check_endpoint(&*remote).is_err() {
+                self.probe(&known.name, &known.settings.target).await?;
+            }
+            binding = binding.with_endpoint(remote.endpoint(), 0, self.store.buckets.coordinator.wall_ms());
+        }
+        binding.confirmed_expirations = confirmed_expirations(known, wanted, &binding.endpoint);
+        binding.is_guard_inherited &= wanted.guards_fetched.is_none();
+        Ok(binding)
+    }
+
+    /// Puts the link into the bucket's record, unless that has another bucket or link by now than `first`.
+    async fn commit_link(&self, name: &str, first: BucketView, link: LinkView) -> Result<(), StoreError> {
         for _ in 0..MAX_RACES {
-            let old = live_record(buckets, name).await?;
+            let old = live_record(&self.store.buckets, name).await?;
             if (old.view.id, old.view.link.map(|link| link.id)) != (first.id, first.link.map(|link| link.id)) {
                 break;
             }
-            check_kind(name, old.view, mode)?;
+            check_kind(name, old.view, link.mode)?;
             match self.set_link(name, &old, Some(link)).await {
                 Err(StoreError::ConditionalConflict) => {}
                 set => return set,
@@ -239,4 +245,21 @@ fn check_target(name: &str, known: &Target, wanted: &Target) -> Result<(), Store
          mode to WriteBack.",
         mode.name()
     )))
+}
+
+/// What must be recorded or true before a link with this `view` gets other settings.
+async fn prepare_change(known: &Link, view: LinkView, wanted: &LinkSettings, binding: &Binding) -> Result<(), StoreError> {
+    let mode = wanted.target.mode;
+    let has_new_endpoint = binding.endpoint != known.binding.endpoint;
+    // What the remote has lost so far must not look like its changes.
+    if mode.imports() && (!view.mode.imports() || has_new_endpoint) {
+        Health::update(known, &|health| health.is_wary = true).await?;
+    }
+    if mode.uploads() && has_new_endpoint {
+        Health::update(known, &|health| health.running = Some(Verification::default())).await?;
+    }
+    if wanted.mirrors_deletes && !view.mirrors_deletes && view.mode.uploads() {
+        require_settled_deletes(known).await?;
+    }
+    Ok(())
 }

@@ -44,6 +44,62 @@ pub(crate) struct Plan {
     pub unknown: Unknown,
 }
 
+#[derive(Clone, Copy, PartialEq)]
+enum Listing {
+    First,
+    Second,
+    Third,
+}
+
+#[derive(Clone, Copy)]
+struct Bounds {
+    /// Of each kind.
+    max_keys: usize,
+    /// A version with an earlier time was begun before the round.
+    cut_ms: u64,
+}
+
+/// Both functions return whether the key needs a further listing, for what was written before it.
+impl Plan {
+    fn add_object(&mut self, row: (&Bytes, &Head), is_last: bool, listing: Listing, bounds: Bounds) -> bool {
+        if !is_last {
+            insert(&mut self.objects, &mut self.has_more_objects, row, bounds);
+            return false;
+        }
+        listing != Listing::Third && insert(&mut self.last, &mut self.has_more_objects, row, bounds)
+    }
+
+    fn add_delete(&mut self, (key, head): (&Bytes, &Head), is_last: bool, listing: Listing, bounds: Bounds) -> bool {
+        if listing == Listing::First {
+            return insert(&mut self.deletes, &mut self.has_more_deletes, (key, head), bounds);
+        }
+        // A delete that did not fit is told from a new one by its time.
+        let did_not_fit = self.has_more_deletes && head.origin.time_ms() < bounds.cut_ms;
+        if !did_not_fit && !has_version(&self.deletes, (key, head)) {
+            self.has_lost_last |= is_last && listing == Listing::Second;
+            insert(&mut self.new_deletes, &mut self.has_more_objects, (key, head), bounds);
+        }
+        false
+    }
+}
+
+/// Returns whether the version is new and has found room. Sets `has_more` if it has found none.
+fn insert(versions: &mut Versions, has_more: &mut bool, (key, head): (&Bytes, &Head), bounds: Bounds) -> bool {
+    if versions.len() >= bounds.max_keys && !versions.contains_key(key) {
+        *has_more = true;
+        return false;
+    }
+    let is_new = !has_version(versions, (key, head));
+    if is_new {
+        versions.extend([own_row(key, head)]);
+    }
+    is_new
+}
+
+fn has_version(versions: &Versions, (key, head): (&Bytes, &Head)) -> bool {
+    versions.get(key).is_some_and(|known| known.origin == head.origin)
+}
+
 pub(crate) fn folder_of(key: &[u8]) -> &[u8] {
     &key[..key.iter().rposition(|byte| *byte == b'/').map_or(0, |at| at + 1)]
 }
@@ -129,50 +185,32 @@ impl Link {
     /// `cut_ms`: a version with an earlier time was begun before the round.
     /// `has_failed`: whether the previous round could not send a key.
     pub async fn plan(&self, cut_ms: u64, has_failed: &dyn Fn(&Bytes) -> bool) -> Result<Plan, StoreError> {
-        let (mut plan, most) = (Plan::default(), self.context.plan_keys.get());
+        let mut plan = Plan::default();
         let mut unknown = Unknown::new();
-        for listing in 1..=3 {
-            // Whether a key was found that needs the next listing for what was written before it.
+        let bounds = Bounds {
+            max_keys: self.context.plan_keys.get(),
+            cut_ms,
+        };
+        for listing in [Listing::First, Listing::Second, Listing::Third] {
             let mut needs_next = false;
             let mut add = |key: &Bytes, head: &Head| {
-                let is_last = self.settings.is_last(key);
-                if listing == 1 {
+                if listing == Listing::First {
                     plan.backlog.add(self.view, head);
                 }
-                let is_known = |versions: &Versions| versions.get(key).is_some_and(|known| known.origin == head.origin);
-                let (versions, is_full) = match head.kind {
-                    Kind::Tombstone if listing == 1 => (&mut plan.deletes, &mut plan.has_more_deletes),
-                    // A delete that did not fit is told from a new one by its time.
-                    Kind::Tombstone if is_known(&plan.deletes) || plan.has_more_deletes && head.origin.time_ms() < cut_ms => return true,
-                    Kind::Tombstone => {
-                        plan.has_lost_last |= is_last && listing == 2;
-                        (&mut plan.new_deletes, &mut plan.has_more_objects)
-                    }
-                    Kind::Data if is_last && listing == 3 => return true,
-                    Kind::Data if is_last => (&mut plan.last, &mut plan.has_more_objects),
-                    Kind::Data => (&mut plan.objects, &mut plan.has_more_objects),
+                let is_last = self.settings.is_last(key);
+                needs_next |= match head.kind {
+                    Kind::Data => plan.add_object((key, head), is_last, listing, bounds),
+                    Kind::Tombstone => plan.add_delete((key, head), is_last, listing, bounds),
                 };
-                if versions.len() >= most && !versions.contains_key(key) {
-                    *is_full = true;
-                } else if !is_known(versions) {
-                    needs_next |= if head.kind == Kind::Data { is_last } else { listing == 1 };
-                    versions.extend([own_row(key, head)]);
-                }
                 true
             };
             self.each_pending(Bytes::new(), &mut unknown, &mut add).await?;
             if !needs_next || plan.has_more_objects {
                 break;
             }
-            // After the deletes that it may replace were listed, and before its objects are.
-            let small = plan
-                .last
-                .iter()
-                .filter(|(key, head)| listing == 1 && is_inline(head) && has_failed(key));
-            for (key, _) in small.take(MAX_HELD) {
-                let found = self.locate(key, Need::Data { first: 0, count: 1 }).await.ok().flatten();
-                let found = found.filter(|(_, located)| located.head.kind == Kind::Data && self.is_pending(&located.head));
-                plan.held.extend(found.map(|found| (key.clone(), found)));
+            // After the deletes that they may replace were listed, and before their objects are.
+            if listing == Listing::First {
+                plan.held = self.hold_small(&plan.last, has_failed).await;
             }
         }
         plan.last
@@ -181,5 +219,17 @@ impl Link {
             .retain(|key, _| !plan.objects.contains_key(key) && !plan.last.contains_key(key));
         plan.backlog.objects += unknown.len() as u64;
         Ok(Plan { unknown, ..plan })
+    }
+
+    /// Reads the bytes of the small ones among the last keys that the previous round could not send.
+    async fn hold_small(&self, last: &Versions, has_failed: &dyn Fn(&Bytes) -> bool) -> Held {
+        let mut held = Held::new();
+        let small = last.iter().filter(|(key, head)| is_inline(head) && has_failed(key));
+        for (key, _) in small.take(MAX_HELD) {
+            let found = self.locate(key, Need::Data { first: 0, count: 1 }).await.ok().flatten();
+            let found = found.filter(|(_, located)| located.head.kind == Kind::Data && self.is_pending(&located.head));
+            held.extend(found.map(|found| (key.clone(), found)));
+        }
+        held
     }
 }

@@ -57,7 +57,8 @@ pub(crate) async fn check_stored(
         let theirs = link.counted(remote.head(name)).await?;
         let sent = Ours {
             size,
-            etags: [Some(parse_etag(etag)), None],
+            given_etag: Some(parse_etag(etag)),
+            own_etag: None,
             has_data: true,
             ..Ours::default()
         };

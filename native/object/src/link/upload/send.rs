@@ -3,17 +3,11 @@
 use crate::link::coordination::context::Link;
 use crate::link::coordination::job::{Choice, Outcome, Task};
 use crate::link::coordination::lease::Lease;
-use crate::link::coordination::node::Count;
 use crate::link::decision::table::Action;
-use crate::link::inspection::checksum::part_digests;
 use crate::link::inspection::examine::before_upload;
 use crate::link::record::failure::{Cause, Failure};
-use crate::link::record::state::KeyNote;
 use crate::link::upload::plan::Held;
-use crate::link::upload::receipt::{Receipt, check_parts, check_stored};
-use crate::metadata::link_mark::LinkMark;
 use bytes::Bytes;
-use futures_util::{StreamExt, stream};
 use openlake_drive::{Head, Kind};
 use openlake_remote::{Parts, RemoteBucket, Window};
 use std::cell::Cell;
@@ -25,7 +19,7 @@ const PATIENT_ATTEMPTS: u32 = 12;
 
 /// Whether a request gets `PATIENT_ATTEMPTS`. One that is throttled always does.
 #[derive(Clone, Copy)]
-enum Retries {
+pub(super) enum Retries {
     Few,
     Many,
     /// The object may be unreadable, which would delay every round by a minute.
@@ -100,13 +94,13 @@ impl Sender<'_> {
         }
     }
 
-    fn any_node(&self) -> u32 {
+    pub(super) fn any_node(&self) -> u32 {
         let nodes = self.link.context.reachable();
         nodes[self.link.coordinator().runtime.random_u64() as usize % nodes.len()]
     }
 
     /// Repeats a request while that may help. It gets its deadline. `publishes`: the version that it makes visible at the remote.
-    async fn attempts<T>(
+    pub(super) async fn attempts<T>(
         &self,
         retries: Retries,
         size: u64,
@@ -140,98 +134,12 @@ impl Sender<'_> {
                 Retries::Many => true,
                 Retries::ManyUnlessLocal => failure.cause != Cause::Local,
             };
-            if attempt >= if is_patient { PATIENT_ATTEMPTS } else { ATTEMPTS } || is_slow && !is_patient {
+            let max_attempts = if is_patient { PATIENT_ATTEMPTS } else { ATTEMPTS };
+            if attempt >= max_attempts || (is_slow && !is_patient) {
                 return Err(failure);
             }
             self.link.context.back_off(attempt - 1).await;
         }
-    }
-
-    async fn send_parts(&self, key: &Bytes, listed: &Head, parts: Parts, retries: Retries) -> Result<(), Failure> {
-        let (link, remote) = (self.link, &self.remote);
-        let name = link.check_uploadable(key, listed)?;
-        // An earlier attempt may have succeeded unnoticed. Before a repair, the stamp may be on other bytes.
-        let may_have_arrived = !is_repair(link, listed) && !self.lease.in_doubt(key).is_empty();
-        let arrived = async || {
-            let theirs = link.counted(remote.head(name)).await.ok()?;
-            link.is_upload_of(listed, &theirs).then_some(theirs.etag)
-        };
-        if may_have_arrived && let Some(etag) = arrived().await {
-            return link
-                .until(self.lease.not_after_ms(), link.mark_clean(key, listed, &etag, None))
-                .await;
-        }
-        let headers = link.headers_to_send(name, listed);
-        let create = async |_| link.counted(remote.create_upload(name, &headers)).await;
-        let upload = self.attempts(Retries::Few, 0, None, create).await?;
-        let note = KeyNote::new(name.as_bytes(), &upload);
-        self.lease.state.borrow_mut().uploads.push(note.clone());
-        self.lease.publish();
-        let (is_usual_cut, has_failed) = (Parts::of(listed.size) == Some(parts), Cell::new(false));
-        let part = async |number| {
-            let request = async |_| {
-                if has_failed.get() {
-                    return Err(Failure::superseded());
-                }
-                let (node, listed, upload) = (self.any_node(), listed.clone(), upload.clone());
-                if let Some(range) = (!is_usual_cut).then(|| parts.span(number)) {
-                    let (first, length) = (range.start, range.end - range.start);
-                    let task = Task::UploadRange {
-                        listed,
-                        upload,
-                        number,
-                        first,
-                        length,
-                    };
-                    return match link.offer(node, key, task.clone()).await? {
-                        Some(outcome) => Ok(outcome),
-                        None => link.run_on(link.coordinator().node, key, task).await,
-                    };
-                }
-                let hashed = Task::UploadHashedPart {
-                    listed: listed.clone(),
-                    upload: upload.clone(),
-                    number,
-                };
-                match link.offer(node, key, hashed).await? {
-                    Some(outcome) => Ok(outcome),
-                    None => link.run_on(node, key, Task::UploadPart { listed, upload, number }).await,
-                }
-            };
-            let sent = self.attempts(retries, listed.size, None, request).await;
-            match sent.inspect_err(|_| has_failed.set(true))? {
-                Outcome::SentPart { etag, md5 } => Ok((number, etag, Some(md5))),
-                Outcome::Sent { etag } => Ok((number, etag, None)),
-                _ => Err(Failure::superseded()),
-            }
-        };
-        let sent = stream::iter(1..=parts.count()).map(part).buffer_unordered(remote.max_requests());
-        // A part that is still on its way would outlive the abort of its upload.
-        let mut sent = sent.collect::<Vec<_>>().await.into_iter().collect::<Result<Vec<_>, _>>()?;
-        sent.sort_unstable();
-        let receipts = sent.iter().filter_map(|(number, etag, md5)| {
-            let (range, md5) = (parts.span(*number), md5.as_deref()?);
-            Some(Receipt { range, md5, etag })
-        });
-        let receipts: Vec<_> = receipts.collect();
-        check_parts(&receipts)?;
-        let (etags, md5s): (Vec<String>, Vec<_>) = sent.iter().map(|(_, etag, md5)| (etag.clone(), md5.clone())).unzip();
-        let complete = async |not_after_ms| {
-            link.until(not_after_ms, link.counted(remote.complete_upload(name, &upload, &etags)))
-                .await
-        };
-        let etag = match self.attempts(Retries::Many, 0, Some((key, listed)), complete).await {
-            Ok(etag) => etag,
-            Err(failure) if is_repair(link, listed) => return Err(failure),
-            Err(failure) => arrived().await.ok_or(failure)?,
-        };
-        self.lease.state.borrow_mut().uploads.retain(|open| *open != note);
-        let check = async |_| Box::pin(check_stored(link, (key, listed), &etag, receipts.last())).await;
-        self.attempts(Retries::Many, 0, None, check).await?;
-        link.counters.add(Count::UploadedObjects, 1);
-        let digests = part_digests(&md5s).filter(|_| is_usual_cut);
-        link.until(self.lease.not_after_ms(), link.mark_clean(key, listed, &etag, digests.as_deref()))
-            .await
     }
 }
 
@@ -246,10 +154,6 @@ fn refusal(link: &Link) -> Failure {
         "the remote has an object with another ETag or other headers, which is newer or was restored. Run 'openlake remote link {name} --force' to overwrite it, or {keep}"
     );
     Failure::new(Cause::Rejected, text)
-}
-
-fn is_repair(link: &Link, head: &Head) -> bool {
-    LinkMark::of(head, link.repair_id()).is_some()
 }
 
 /// Aborts the multipart uploads that earlier rounds or leaders have left open at the remote, as far as it answers.

@@ -189,7 +189,8 @@ impl Link {
     fn expires(&self, tombstone: &Head, (seen_ms, etag): (u64, &str), theirs: &RemoteObject) -> bool {
         let ours = Ours {
             size: theirs.size,
-            etags: [Some(parse_etag(etag)), None],
+            given_etag: Some(parse_etag(etag)),
+            own_etag: None,
             seen_ms: seen_ms + MAX_SKEW_MS,
             ..Ours::default()
         };
