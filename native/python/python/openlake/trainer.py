@@ -31,6 +31,8 @@ T = TypeVar("T")
 _MARKER = "_SUCCESS"
 # Written first, and kept. It tells an interrupted upload from a checkpoint that another program has stored.
 _CLAIM = ".openlake-upload"
+# Written before the claim into a folder that another program has begun. That may have the only copy of something, so it is never deleted.
+_ADOPTION = ".openlake-adopted"
 _STATE = "trainer_state.json"
 _FOLDER = re.compile(r"checkpoint-([1-9]\d*|0)")
 
@@ -49,12 +51,16 @@ class _Stored(NamedTuple):
     def is_own(self) -> bool:
         return _CLAIM in self.names or _STATE in self.listed
 
+    @property
+    def may_be_deleted(self) -> bool:
+        return self.is_own and _ADOPTION not in self.names
+
 
 def _steps_to_delete(stored: Mapping[int, _Stored], newest: int, best: int | None, limit: int) -> list[int]:
     """As the Trainer rotates them on the disk. A folder that is not our own may be the only copy of something else."""
     if newest not in stored or not stored[newest].is_complete:
         return []
-    older = [step for step, each in stored.items() if step < newest and step != best and each.is_own]
+    older = [step for step, each in stored.items() if step < newest and step != best and each.may_be_deleted]
     room, deleted = limit - len({newest, best} - {None}), []
     for step in sorted(older, reverse=True):
         # Without a marker, another job may still be uploading it. So it stays as long as it would if it were complete.
@@ -322,12 +328,14 @@ class BucketCheckpoints(TrainerCallback):
     def _upload(self, args: TrainingArguments, step: int, folder: Path, before: _Stored | None, is_wanted: Callable[[Path], bool]) -> None:
         client = client_or_default(self._client)
         seen = _on_ranks(args, lambda: {str(path.relative_to(folder)) for path in _file_times(folder) if is_wanted(path)})
-        names = sorted(set[str]().union(*seen) - {_MARKER, _CLAIM})
+        names = sorted(set[str]().union(*seen) - {_MARKER, _CLAIM, _ADOPTION})
         if _STATE not in names:
             raise FileNotFoundError(f"{folder / _STATE} is missing, expected a checkpoint of this run")
         # The Trainer can save one step twice. Any mixture of those two is valid, but none with the files of an earlier attempt.
-        if before is not None and before.is_own and not before.is_complete:
+        if before is not None and before.may_be_deleted and not before.is_complete:
             _on_first_rank(args, lambda: self._delete(step, before.names - {*names, _CLAIM}))
+        if before is not None and not before.is_own:
+            _on_first_rank(args, lambda: client.put_from(self._url(step, _ADOPTION), b"").url)
         _on_first_rank(args, lambda: client.put_from(self._url(step, _CLAIM), b"").url)
         _Upload(Target(client, self._url(step)), args, folder, seen).publish([], set())
 

@@ -122,6 +122,17 @@ def test_a_killed_upload_is_deleted_when_a_complete_one_would_be(client, prefix,
     assert steps_in(client, prefix) == [1, 4, 6, 9]
 
 
+def test_a_foreign_folder_stays_although_the_run_has_saved_into_it(client, observed, prefix, tmp_path):
+    def store_report(method, *arguments):
+        if f"{prefix}checkpoint-2/_SUCCESS" in arguments:
+            client.put_from(f"{prefix}checkpoint-4/eval/report.json", b"{}")
+
+    observed.before = store_report
+    train(prefix, tmp_path, client=observed, max_steps=6, save_total_limit=1)
+    assert steps_in(client, prefix) == [4, 6]
+    assert client.get(f"{prefix}checkpoint-4/eval/report.json") == b"{}"
+
+
 def test_an_interrupted_deletion_keeps_the_claim(client, observed, prefix, tmp_path):
     def fail(method, *arguments):
         if method == "delete":

@@ -80,7 +80,7 @@ def _files_unless_on_hub(name: str, commit: str | None, started_ns: int | None) 
 
 
 def _unique_version(changed: Path) -> str:
-    _log.warning("%s has changed since the engine started, so this engine shares no KV cache with others until it restarts", changed)
+    _log.warning("%s has changed since the engine started, so this engine shares no KV cache through OpenLake until it restarts", changed)
     return uuid.uuid4().hex
 
 
