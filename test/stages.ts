@@ -356,12 +356,13 @@ function inSuite(defined: Defined): Job {
 const withoutProcesses = (path: string): readonly string[] =>
   nodeTest(path, ['--test-isolation=none', '--import', './test/support/no-processes.ts']);
 
+const ruff = (...words: readonly string[]) => [join(pythonEnvironment([RUFF]), 'bin/ruff'), ...words, '--no-cache', '.'];
+
 /** In the order in which they start: the cheapest way to find a mistake comes first. */
 export function allJobs(): readonly Job[] {
-  const ruff = [join(pythonEnvironment([RUFF]), 'bin/ruff'), 'check', '--no-cache', '.'];
   return [
     ...checks(),
-    ...commands({ stage: 'python lint', needs: ['python'] }, { ruff }),
+    ...commands({ stage: 'python lint', needs: ['python'] }, { ruff: ruff('check'), 'ruff format': ruff('format', '--check') }),
     ...commands({ stage: 'shell lint', needs: ['shellcheck'] }, { shellcheck: ['shellcheck', ...checkedShellScripts()] }),
     ...commands({ stage: 'workflow lint', needs: ['actionlint'] }, { actionlint: [actionlint.path] }),
     ...commands({ stage: 'go lint', needs: ['go', 'bench client'] }, { 'go vet': ['sh', '-c', GO_LINT, sdkClientFolder] }),

@@ -40,6 +40,7 @@ const EVERY_SYSTEM_RUN = [
   ...testFiles('cluster', 'availability/pools'),
   ...testFiles('kube', 'whole-path'),
   'ruff',
+  'ruff format',
   'mypy',
   'shellcheck',
   'actionlint',

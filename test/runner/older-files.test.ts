@@ -1,13 +1,15 @@
 /** Only the listed files are excluded from a check. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { sourceFiles } from '../architecture/sources.ts';
+import { readSource, sourceFiles } from '../architecture/sources.ts';
 import { checkedShellScripts, errorsOfCheckedFiles, OLDER_FILES } from '../lint/checked-files.ts';
 
 const tracked = new Set(sourceFiles(/./));
 
 test('every excluded file exists, so that no new one inherits an exclusion', () => {
   assert.deepEqual(OLDER_FILES.difference(tracked), new Set(), 'update test/lint/older-files.txt');
+  const ofPython = [...readSource('.ruff.toml').matchAll(/"(.+\.pyi?)"/g)].map(([, path]) => path);
+  assert.deepEqual(new Set(ofPython).difference(tracked), new Set(), 'update .ruff.toml');
 });
 
 test('shellcheck reads every script that is not listed', () => {
