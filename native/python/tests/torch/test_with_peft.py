@@ -345,11 +345,11 @@ def test_the_table_of_internals_matches_the_libraries_and_a_renamed_function_is_
 
 def test_a_save_is_refused_below_a_local_folder_but_not_beside_one(prefix, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    Path(f"{prefix}runs/old").mkdir(parents=True)
+    monkeypatch.setattr(_local_twins, "_saved_urls", set())
+    Path(f"{prefix}runs/old/other").mkdir(parents=True)
     config = transformers.LlamaConfig()
+    config.save_pretrained(f"{prefix}runs/old/parts/encoder")
+    Path(f"{prefix}runs/old/head.json").touch()
     config.save_pretrained(f"{prefix}runs/new/parts/encoder")
-    for _ in ("empty", "with a file"):
-        with pytest.raises(ValueError, match="local folder .*runs/old,"):
-            config.save_pretrained(f"{prefix}runs/old/parts/encoder")
-        Path(f"{prefix}runs/old/other").mkdir(exist_ok=True)
-        Path(f"{prefix}runs/old/head.json").touch()
+    with pytest.raises(ValueError, match="local folder .*runs/old,"):
+        config.save_pretrained(f"{prefix}runs/old/parts/encoder")
