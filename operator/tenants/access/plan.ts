@@ -2,7 +2,7 @@
  * Plans the access of all buckets and users of a cluster. Pure.
  *
  * A plan has only the steps that are safe in the observed state, whichever of them fail. The caller applies them, observes and plans again,
- * until none is left. Nothing is remembered between passes, so the operator may be killed after any step.
+ * until none is left. A plan needs no record of earlier steps, so the operator may be killed after any step.
  */
 import type { BucketGoal } from './bucket-goal.ts';
 import { orderChanges } from './order.ts';
