@@ -241,7 +241,7 @@ def test_without_a_group_ranks_start_at_different_files(prefix, monkeypatch):
     save_file({name: torch.ones(4) for name in names}, prefix, max_shard_bytes=1)
     monkeypatch.setenv("WORLD_SIZE", "2")
     # One thread, so that the first failure precedes all other requests.
-    monkeypatch.setattr("openlake.torch._transfer.in_parallel", lambda function, items: list(map(function, items)))
+    monkeypatch.setattr("openlake.torch._transfer.in_parallel", lambda function, items, **_: list(map(function, items)))
     requested = set()
     for rank in range(2):
         monkeypatch.setenv("RANK", str(rank))
