@@ -22,8 +22,7 @@ const Quantities = Type.Unsafe<Readonly<Record<string, string | number>>>({
 export const Resources = (description: string) =>
   Type.Object({ requests: Type.Optional(Quantities), limits: Type.Optional(Quantities) }, { ...closed, description });
 
-/** A map of strings, such as labels. */
-/** `options` apply to the map and to each of its values. */
+/** A map of strings, such as labels. `options` apply to the map and to each of its values. */
 export const Strings = (maxProperties: number, description?: string, options: { readonly nullable?: true } = {}) =>
   Type.Unsafe<Readonly<Record<string, string>>>({
     ...options,

@@ -49,7 +49,8 @@ export function userGoal(user: WantedUser, context: GoalContext): UserGoal {
   const first = goalsUnder(freeze, policies, withheld);
   const refusals: Refusals = context.stored.refusals.get(`user/${user.name}`) ?? new Map();
   const refused = findRefused(wanted, first, refusals);
-  const frozen = goalsUnder({ ...freeze, isTotal: true }, policies, withheld);
+  // Only a refusal can make these the choice.
+  const frozen = refusals.size === 0 ? first : goalsUnder({ ...freeze, isTotal: true }, policies, withheld);
   const goals = avoidRefusals({ first, frozen, freezesAll: refused.length > 0 }, policies, refusals);
 
   const rejected = [...policies.invalid, ...refused];
