@@ -12,7 +12,7 @@ kind: OpenLakeCluster
 metadata:
   name: linked
 spec:
-  version: "0.5.0"
+  version: "0.6.0"
   pools:
     - name: p0
       nodes:

@@ -6,7 +6,7 @@ metadata:
   name: lake
   namespace: openlake
 spec:
-  version: "0.5.0"
+  version: "0.6.0"
   region: us-east-1
   image:
     repository: registry.example.com/openlake/node

@@ -5,7 +5,7 @@ kind: OpenLakeCluster
 metadata:
   name: six-nodes
 spec:
-  version: "0.5.0"
+  version: "0.6.0"
   pools:
     - name: p0
       nodes:

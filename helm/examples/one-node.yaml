@@ -6,7 +6,7 @@ kind: OpenLakeCluster
 metadata:
   name: trial
 spec:
-  version: "0.5.0"
+  version: "0.6.0"
   image:
     repository: registry.example.com/openlake/node
   pools:

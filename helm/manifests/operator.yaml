@@ -7,9 +7,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.5.0
+    helm.sh/chart: openlake-operator-0.6.0
   annotations:
     helm.sh/resource-policy: keep
 value: 900000000
@@ -25,9 +25,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.5.0
+    helm.sh/chart: openlake-operator-0.6.0
 spec:
   maxUnavailable: 1
   selector:
@@ -45,9 +45,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.5.0
+    helm.sh/chart: openlake-operator-0.6.0
 
 ---
 # Source: openlake-operator/templates/crds.yaml
@@ -58,9 +58,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.5.0
+    helm.sh/chart: openlake-operator-0.6.0
   annotations:
     helm.sh/resource-policy: keep
 spec:
@@ -742,9 +742,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.5.0
+    helm.sh/chart: openlake-operator-0.6.0
   annotations:
     helm.sh/resource-policy: keep
 spec:
@@ -3416,9 +3416,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.5.0
+    helm.sh/chart: openlake-operator-0.6.0
   annotations:
     helm.sh/resource-policy: keep
 spec:
@@ -3705,9 +3705,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.5.0
+    helm.sh/chart: openlake-operator-0.6.0
 rules:
   - apiGroups:
     - openlake.dev
@@ -3756,9 +3756,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.5.0
+    helm.sh/chart: openlake-operator-0.6.0
 rules:
   - apiGroups:
     - ""
@@ -3824,9 +3824,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.5.0
+    helm.sh/chart: openlake-operator-0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -3846,9 +3846,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.5.0
+    helm.sh/chart: openlake-operator-0.6.0
 rules:
   - apiGroups:
     - openlake.dev
@@ -3975,9 +3975,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.5.0
+    helm.sh/chart: openlake-operator-0.6.0
 rules:
   - apiGroups:
     - coordination.k8s.io
@@ -3997,9 +3997,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.5.0
+    helm.sh/chart: openlake-operator-0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -4018,9 +4018,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.5.0
+    helm.sh/chart: openlake-operator-0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -4039,9 +4039,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.5.0
+    helm.sh/chart: openlake-operator-0.6.0
 spec:
   replicas: 2
   selector:
@@ -4066,7 +4066,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: operator
-          image: your-registry.invalid/openlake/operator:0.5.0
+          image: your-registry.invalid/openlake/operator:0.6.0
           imagePullPolicy: IfNotPresent
           args:
             - --namespace=openlake

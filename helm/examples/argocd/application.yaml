@@ -16,7 +16,7 @@ spec:
     # The chart that push.sh has published.
     - repoURL: registry.example.com/openlake
       chart: openlake-operator
-      targetRevision: "0.5.0"
+      targetRevision: "0.6.0"
   destination:
     server: https://kubernetes.default.svc
     namespace: openlake

@@ -8,7 +8,7 @@ spec:
   interval: 1h
   url: oci://registry.example.com/openlake/openlake-operator
   ref:
-    tag: "0.5.0"
+    tag: "0.6.0"
   layerSelector:
     mediaType: application/vnd.cncf.helm.chart.content.v1.tar+gzip
     operation: copy
