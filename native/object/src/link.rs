@@ -97,6 +97,7 @@ pub(crate) mod service {
     pub mod links;
     pub mod operations;
     pub mod report;
+    mod rounds;
     pub mod unlink;
     pub mod worker;
 }

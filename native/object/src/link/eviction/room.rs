@@ -110,56 +110,92 @@ async fn relieve(link: &Link, unit: Unit, needed: u64, wanted: u64) -> Result<bo
 /// For a refused write of so many bytes. `Rejected`: eviction cannot help it.
 pub(crate) async fn make_room_for(link: &Link, bytes: u64, are_drives_full: bool) -> Result<(), Failure> {
     // Concurrent writes mostly fit into the room that was made for the first.
-    let (_turn, runtime) = (link.room.turn.lock().await, &link.coordinator().runtime);
-    let hopeless = || Failure::new(Cause::Rejected, "nothing can be evicted");
-    let is_hopeless = |(min_bytes, until)| bytes >= min_bytes && runtime.now() < until;
+    let _turn = link.room.turn.lock().await;
+    repeat_recent_refusal(link, bytes)?;
+    if are_drives_full {
+        make_room_on_drives(link, bytes).await
+    } else {
+        make_room_in_quota(link, bytes).await
+    }
+}
+
+async fn make_room_on_drives(link: &Link, bytes: u64) -> Result<(), Failure> {
+    let runtime = &link.coordinator().runtime;
+    let relieved_at = link.room.relieved_at.get();
+    let was_relieved_within = |duration| relieved_at.is_some_and(|at| runtime.now().since(at) < duration);
+    if was_relieved_within(RELIEF_TAKES) {
+        return Ok(());
+    }
+    let usage = sum(link.coordinator(), Some(link.bucket.id)).await.of(link.bucket.id);
+    let needed = bytes.max(usage.bytes / 10).max(1);
+    let demand = Demand {
+        unit: Unit::Bytes,
+        needed,
+        wanted: needed,
+        useful: 1,
+    };
+    match make_room(link, &demand).await? {
+        Room::Made(freed) => {
+            // Less than one write needs must not delay the next eviction.
+            if freed >= bytes {
+                link.room.relieved_at.set(Some(runtime.now()));
+            }
+            Ok(())
+        }
+        // The drives may still be freeing what was evicted.
+        Room::None if was_relieved_within(RELIEF_TAKES * 4) => Ok(()),
+        Room::None => refuse_as_hopeless(link, bytes),
+        Room::AfterUploads => refuse_until_uploaded(link, bytes).await,
+    }
+}
+
+async fn make_room_in_quota(link: &Link, bytes: u64) -> Result<(), Failure> {
+    let Some(demand) = demand_of_quota(link, bytes).await else {
+        return Ok(());
+    };
+    match make_room(link, &demand).await? {
+        Room::Made(_) => Ok(()),
+        // Another eviction may have taken the objects meanwhile.
+        Room::None if demand_of_quota(link, bytes).await.is_none_or(|now| now.useful < demand.useful) => Ok(()),
+        Room::None => refuse_as_hopeless(link, bytes),
+        Room::AfterUploads => refuse_until_uploaded(link, bytes).await,
+    }
+}
+
+fn hopeless() -> Failure {
+    Failure::new(Cause::Rejected, "nothing can be evicted")
+}
+
+fn unconfirmed() -> Failure {
+    Failure::new(Cause::Throttled, "the remote has not confirmed the objects yet.")
+}
+
+/// A look for room reads the whole index of the bucket, so a refusal holds for a while.
+fn repeat_recent_refusal(link: &Link, bytes: u64) -> Result<(), Failure> {
+    let now = link.coordinator().runtime.now();
+    let is_hopeless = |(min_bytes, until)| bytes >= min_bytes && now < until;
     if link.view.is_unlinking || link.room.hopeless.get().is_some_and(is_hopeless) {
         return Err(hopeless());
     }
-    let unconfirmed = || Failure::new(Cause::Throttled, "the remote has not confirmed the objects yet.");
-    if link.room.awaits_uploads_until.get().is_some_and(|until| runtime.now() < until) {
+    if link.room.awaits_uploads_until.get().is_some_and(|until| now < until) {
         return Err(unconfirmed());
     }
-    let relieved_at = link.room.relieved_at.get();
-    let demand = if are_drives_full {
-        if relieved_at.is_some_and(|at| runtime.now().since(at) < RELIEF_TAKES) {
-            return Ok(());
-        }
-        let needed = bytes
-            .max(sum(link.coordinator(), Some(link.bucket.id)).await.of(link.bucket.id).bytes / 10)
-            .max(1);
-        Demand {
-            unit: Unit::Bytes,
-            needed,
-            wanted: needed,
-            useful: 1,
-        }
-    } else {
-        let Some(demand) = demand_of_quota(link, bytes).await else {
-            return Ok(());
-        };
-        demand
-    };
-    match make_room(link, &demand).await? {
-        // Less than one write needs must not delay the next eviction.
-        Room::Made(freed) if are_drives_full && freed >= bytes => link.room.relieved_at.set(Some(runtime.now())),
-        Room::Made(_) => {}
-        // The drives may still be freeing what was evicted.
-        Room::None if are_drives_full && relieved_at.is_some_and(|at| runtime.now().since(at) < RELIEF_TAKES * 4) => {}
-        // Another eviction may have taken the objects meanwhile.
-        Room::None if !are_drives_full && demand_of_quota(link, bytes).await.is_none_or(|now| now.useful < demand.useful) => {}
-        Room::AfterUploads if !link.state().await?.upload_failure.is_some_and(blocks_all_uploads) => {
-            link.room
-                .awaits_uploads_until
-                .set(Some(link.coordinator().after(UPLOADS_AWAITED_FOR)));
-            return Err(unconfirmed());
-        }
-        Room::AfterUploads | Room::None => {
-            link.room.hopeless.set(Some((bytes, link.coordinator().after(HOPELESS_FOR))));
-            return Err(hopeless());
-        }
-    }
     Ok(())
+}
+
+fn refuse_as_hopeless(link: &Link, bytes: u64) -> Result<(), Failure> {
+    let until = link.coordinator().after(HOPELESS_FOR);
+    link.room.hopeless.set(Some((bytes, until)));
+    Err(hopeless())
+}
+
+async fn refuse_until_uploaded(link: &Link, bytes: u64) -> Result<(), Failure> {
+    if link.state().await?.upload_failure.is_some_and(blocks_all_uploads) {
+        return refuse_as_hopeless(link, bytes);
+    }
+    let until = link.coordinator().after(UPLOADS_AWAITED_FOR);
+    link.room.awaits_uploads_until.set(Some(until));
+    Err(unconfirmed())
 }
 
 fn blocks_all_uploads(failure: Failure) -> bool {

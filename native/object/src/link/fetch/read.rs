@@ -88,25 +88,22 @@ impl Context {
         (key, version): (&Bytes, Option<VersionId>),
         (range, purpose): (Option<Range>, Purpose),
     ) -> Result<Opened, StoreError> {
-        let (mut has_asked_remote, mut count) = (!bucket.imports(), Count::Hits);
+        let mut may_ask_remote = bucket.imports();
+        let mut count = Count::Hits;
         for _ in 0..RESTARTS {
             let opened = self.store.open(bucket, (key, version), (range, purpose)).await;
-            let is_incomplete = match &opened {
-                // The response to a small object's fetch has the headers.
-                Ok((head, ..)) => lacks_headers(head) && (head.size == 0 || Parts::of(head.size).is_some()),
-                Err(error) => matches!(error, StoreError::NoSuchKey | StoreError::NoSuchVersion),
-            };
-            if is_incomplete && !std::mem::replace(&mut has_asked_remote, true) {
+            if may_ask_remote && needs_look_up(&opened) {
+                may_ask_remote = false;
                 Box::pin(self.look_up(bucket, key)).await?;
                 continue;
             }
-            let (head, first, length, body) = opened?;
+            let (head, first, length, stored) = opened?;
             let reads_stub = is_stub(&head) && length > 0;
             if !reads_stub && bucket.imports() {
                 self.note_read(bucket, key, count);
             }
             if !reads_stub && is_inline(&head) && !head.coding.manifest {
-                return Ok((head, first, length, body));
+                return Ok((head, first, length, stored));
             }
             let mut reader = Box::new(Reader {
                 context: self.clone(),
@@ -125,16 +122,27 @@ impl Context {
                 check_end: 0,
                 check: None,
             });
-            let body = match reads_stub {
-                false => body,
-                true => match Box::pin(reader.begin(first, &mut count)).await {
+            let body = if reads_stub {
+                let begun = match Box::pin(reader.begin(first, &mut count)).await {
                     Err(failure) if failure.cause == Cause::Superseded => continue,
-                    body => body.inspect(|_| self.note_read(bucket, key, count))?,
-                },
+                    begun => begun?,
+                };
+                self.note_read(bucket, key, count);
+                begun
+            } else {
+                stored
             };
             return Ok((reader.head.clone(), first, length, body.continued_by(reader, length)));
         }
         Err(Failure::superseded().into())
+    }
+}
+
+/// Whether only the remote can tell the key's state or its headers. The response to a small object's fetch has the headers.
+fn needs_look_up(opened: &Result<Opened, StoreError>) -> bool {
+    match opened {
+        Ok((head, ..)) => lacks_headers(head) && (head.size == 0 || Parts::of(head.size).is_some()),
+        Err(error) => matches!(error, StoreError::NoSuchKey | StoreError::NoSuchVersion),
     }
 }
 

@@ -6,27 +6,22 @@ use crate::link::coordination::lease::Lease;
 use crate::link::decision::table::Trigger;
 use crate::link::eviction::room::{RELIEF_TAKES, keep_below_limit};
 use crate::link::import::importer::{Imported, Importer, Pass};
-use crate::link::record::failure::{Cause, Failure};
+use crate::link::record::failure::Failure;
 use crate::link::record::health::Health;
 use crate::link::record::state::Import;
-use crate::link::upload::round::{self, Ending};
+use crate::link::service::rounds::{Rounds, TICK};
 use crate::link::upload::send::abort_uploads;
 use crate::link::verification::audit::{follow_endpoint, review, verify_if_due};
 use futures_util::FutureExt;
 use futures_util::future::select_all;
 use openlake_io::Instant;
-use openlake_peer::MAX_SKEW_MS;
-use openlake_remote::Window;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-const TICK: Duration = Duration::from_secs(1);
 /// Nodes other than the preferred one look at a link's record this often, in case that one cannot lead.
 const STANDBY_TICKS: u32 = 20;
-/// An idle link lists each erasure set once in this time, or in a tick if that is longer.
-const PAUSE_PER_SET: Duration = Duration::from_millis(20);
 const REPORT_EVERY: Duration = Duration::from_secs(3);
 const REVIEW_EVERY: Duration = Duration::from_secs(5);
 const VERIFY_CHECK_EVERY: Duration = Duration::from_secs(10);
@@ -91,10 +86,15 @@ impl Leader {
     async fn lead(&self) {
         let link = self.link();
         link.context.leases.borrow_mut().insert(link.bucket.id, self.lease.clone());
+        let rounds = Rounds {
+            lease: &self.lease,
+            link: &self.link,
+            relocation: &self.relocation,
+        };
         let work = [
             self.follow().boxed_local(),
             self.lease.keep().boxed_local(),
-            self.rounds().boxed_local(),
+            rounds.run().boxed_local(),
         ];
         let more = [
             self.counts().boxed_local(),
@@ -128,91 +128,6 @@ impl Leader {
                 Err(_) => {}
             }
         }
-    }
-
-    async fn rounds(&self) {
-        let (lease, window, mut stuck) = (&self.lease, Window::default(), BTreeMap::new());
-        let (mut outages, mut previous) = (0, (0, 0));
-        loop {
-            let link = self.link();
-            let (coordinator, number) = (link.coordinator(), lease.round.get() + 1);
-            let (began, began_ms, before) = (coordinator.runtime.now(), coordinator.wall_ms(), self.summary());
-            lease.round.set(number);
-            let relocation = self.relocation.borrow().clone();
-            let ending = match (relocation, link.view.mode.uploads()) {
-                (Some(failure), _) => Err(failure),
-                (None, true) => round::run(&link, lease, &window, &mut stuck).await,
-                (None, false) => link
-                    .remote()
-                    .await
-                    .map(|_| Ending::Complete)
-                    .inspect(|_| lease.state.borrow_mut().upload_failure = None),
-            };
-            let ending = ending.unwrap_or_else(|failure| {
-                lease.state.borrow_mut().upload_failure = Some(failure);
-                Ending::Stopped
-            });
-            let synced = match ending {
-                Ending::Complete => Some((number, began_ms)),
-                Ending::Through(cut_ms) => Some((if previous.1 + MAX_SKEW_MS < cut_ms { previous.0 } else { 0 }, cut_ms)),
-                _ => None,
-            };
-            if let Some((number, through_ms)) = synced {
-                let known_ms = lease.state.borrow().synced_through_ms;
-                lease.state.borrow_mut().synced_through_ms = through_ms.max(known_ms);
-                if lease.flushed_round.get() > lease.synced_round.get() {
-                    // The status after a flush shows its result.
-                    lease.save().await;
-                }
-                lease.synced_round.set(number.max(lease.synced_round.get()));
-            }
-            if self.summary() != before {
-                lease.publish();
-            }
-            lease.round_ended.notify();
-            (previous, outages) = ((number, began_ms), if ending == Ending::Stopped { outages + 1 } else { 0 });
-            let pause = match ending {
-                _ if lease.flushed_round.get() > number => continue,
-                Ending::Through(_) | Ending::Unfinished => TICK / 20,
-                Ending::Stopped => {
-                    self.await_remote(outages).await;
-                    continue;
-                }
-                Ending::Complete if coordinator.runtime.now().since(began) > TICK => TICK / 20,
-                _ => TICK.max(PAUSE_PER_SET * coordinator.slots.layout().sets.len() as u32),
-            };
-            lease.round_wanted.wait_timeout(&coordinator.runtime, pause).await;
-        }
-    }
-
-    /// Pauses after a round that has stopped, and for as long as the remote is unavailable: each round would list the growing backlog,
-    /// and read objects in vain. A new flush ends the wait. `outages`: the rounds in a row that have stopped.
-    async fn await_remote(&self, outages: u32) {
-        let lease = &self.lease;
-        let is_unavailable = |failure: &Failure| failure.cause == Cause::Unavailable;
-        for pauses in outages.. {
-            let link = self.link();
-            let is_awaited = lease.flushed_round.get() > lease.synced_round.get();
-            let pause = if is_awaited { TICK } else { TICK * pauses.min(10) };
-            lease.round_wanted.wait_timeout(&link.coordinator().runtime, pause).await;
-            let is_wanted = || lease.flushed_round.get() > lease.round.get();
-            if is_wanted() || !lease.state.borrow().upload_failure.as_ref().is_some_and(is_unavailable) {
-                return;
-            }
-            if !link.probe().await.is_err_and(|failure| is_unavailable(&failure)) || is_wanted() {
-                return;
-            }
-        }
-    }
-
-    /// What others should see without delay.
-    fn summary(&self) -> impl PartialEq + use<> {
-        let state = self.lease.state.borrow();
-        (
-            state.backlog,
-            state.upload_failure.as_ref().map(|failure| failure.cause),
-            state.stuck_count,
-        )
     }
 
     /// Keeps the backlog current during a long round or a long pause.

@@ -44,6 +44,14 @@ pub(crate) enum Ending {
     Stopped,
 }
 
+/// The last keys of a plan, by the state of their folders.
+#[derive(Default)]
+struct LastKeys {
+    intact: Versions,
+    /// A folder that is being deleted may lack objects that never reached the remote. It must not look newer than a complete one.
+    damaged: Versions,
+}
+
 struct Round<'leader> {
     sender: &'leader Sender<'leader>,
     failed: Failed<'leader>,
@@ -121,41 +129,15 @@ fn publish(lease: &Lease, stuck: &BTreeMap<Bytes, Stuck>, failure: Option<Failur
 }
 
 impl Round<'_> {
-    async fn send_plan(&self, plan: Plan, cut_ms: u64) -> Result<Ending, Failure> {
-        self.send(plan.objects, true).await;
-        // A folder that is being deleted may lack objects that never reached the remote. It must not look newer than a complete one.
-        let (mut deleted, mut being_deleted) = (Folders::of(&plan.deletes), Folders::of(&plan.new_deletes));
-        let (mut intact, mut damaged) = (Versions::new(), Versions::new());
-        for (key, head) in plan.last {
-            let is_changing = being_deleted.has_later(&key, &head);
-            let waited = self.failed.previous(&key, Cause::Superseded, Some(Wait::Deletes));
-            if is_changing && waited.is_none_or(|stuck| stuck.rounds < MAX_WAITS) {
-                let failure = Failure::new(Cause::Superseded, "objects in its folder are being deleted");
-                self.failed.postpone(&key, Some(&head), failure, Some(Wait::Deletes));
-            } else if is_changing || plan.has_more_deletes || deleted.has_later(&key, &head) {
-                damaged.insert(key, head);
-            } else {
-                intact.insert(key, head);
-            }
-        }
-        self.send_last(intact).await;
+    async fn send_plan(&self, mut plan: Plan, cut_ms: u64) -> Result<Ending, Failure> {
+        self.send(std::mem::take(&mut plan.objects), true).await;
+        let last = self.triage_last_keys(std::mem::take(&mut plan.last), &plan);
+        self.send_last(last.intact).await;
         if self.failed.blocks_deletes() || plan.has_lost_last {
             return Ok(Ending::Unfinished);
         }
-        self.send_last(self.failed.without_held(damaged)).await;
-        // A checkpoint loses its last key first, so that it never looks complete when it is not.
-        let is_last = |key: &Bytes| self.sender.link.settings.is_last(key);
-        let (last, others) = plan.deletes.into_iter().partition(|(key, _)| is_last(key));
-        for (of_last, versions) in [(true, last), (false, others)] {
-            let is_old = |key: &Bytes, head: &Head| {
-                head.kind == Kind::Tombstone && is_last(key) == of_last && head.origin.time_ms() < cut_ms && !self.failed.is_held(key)
-            };
-            match plan.has_more_deletes {
-                _ if self.failed.blocks_deletes() => {}
-                true => self.send_all(&is_old).await?,
-                false => self.send(self.failed.without_held(versions), true).await,
-            }
-        }
+        self.send_last(self.failed.without_held(last.damaged)).await;
+        self.send_deletes(plan.deletes, plan.has_more_deletes, cut_ms).await?;
         if !self.failed.blocks_deletes() {
             // They stay pending, so that the next round still sees which folders are damaged.
             self.send(self.failed.without_held(self.vanished.take()), false).await;
@@ -165,6 +147,45 @@ impl Round<'_> {
         } else {
             Ending::Complete
         })
+    }
+
+    /// Postpones the keys whose folders are being deleted right now, for a limited number of rounds, and sorts the others.
+    fn triage_last_keys(&self, last: Versions, plan: &Plan) -> LastKeys {
+        let mut deleted = Folders::of(&plan.deletes);
+        let mut being_deleted = Folders::of(&plan.new_deletes);
+        let mut sorted = LastKeys::default();
+        for (key, head) in last {
+            let is_changing = being_deleted.has_later(&key, &head);
+            let waited = self.failed.previous(&key, Cause::Superseded, Some(Wait::Deletes));
+            let may_wait = waited.is_none_or(|stuck| stuck.rounds < MAX_WAITS);
+            if is_changing && may_wait {
+                let failure = Failure::new(Cause::Superseded, "objects in its folder are being deleted");
+                self.failed.postpone(&key, Some(&head), failure, Some(Wait::Deletes));
+            } else if is_changing || plan.has_more_deletes || deleted.has_later(&key, &head) {
+                sorted.damaged.insert(key, head);
+            } else {
+                sorted.intact.insert(key, head);
+            }
+        }
+        sorted
+    }
+
+    /// A checkpoint loses its last key first, so that it never looks complete when it is not. `has_more`: `planned` lacks some.
+    async fn send_deletes(&self, planned: Versions, has_more: bool, cut_ms: u64) -> Result<(), Failure> {
+        let is_last = |key: &Bytes| self.sender.link.settings.is_last(key);
+        let is_due = |key: &Bytes, head: &Head| head.kind == Kind::Tombstone && head.origin.time_ms() < cut_ms && !self.failed.is_held(key);
+        let (last, others) = planned.into_iter().partition(|(key, _)| is_last(key));
+        for (of_last, versions) in [(true, last), (false, others)] {
+            if self.failed.blocks_deletes() {
+                continue;
+            }
+            if has_more {
+                self.send_all(&|key, head| is_last(key) == of_last && is_due(key, head)).await?;
+            } else {
+                self.send(self.failed.without_held(versions), true).await;
+            }
+        }
+        Ok(())
     }
 
     /// Works off more objects than a plan can hold. Deletes, and the last keys of their folders, wait for a round that has a plan.

@@ -26,6 +26,16 @@ pub(super) enum Retries {
     ManyUnlessLocal,
 }
 
+impl Retries {
+    fn is_patient_with(self, failure: &Failure) -> bool {
+        match self {
+            Retries::Few => failure.cause == Cause::Throttled,
+            Retries::Many => true,
+            Retries::ManyUnlessLocal => failure.cause != Cause::Local,
+        }
+    }
+}
+
 pub(crate) struct Sender<'leader> {
     pub link: &'leader Link,
     pub lease: &'leader Lease,
@@ -107,38 +117,51 @@ impl Sender<'_> {
         publishes: Option<(&Bytes, &Head)>,
         request: impl AsyncFn(u64) -> Result<T, Failure>,
     ) -> Result<T, Failure> {
-        let (mut attempt, began) = (0, self.link.coordinator().runtime.now());
+        let runtime = &self.link.coordinator().runtime;
+        let began = runtime.now();
+        let mut attempt = 0;
         loop {
             let sent = self.window.run(self.link.weight_of(size), async {
                 if self.has_stopped.get() {
                     return Err(Failure::superseded());
                 }
-                request(self.lease.not_after_ms()).await.inspect_err(|failure| {
-                    if let Some((key, head)) = publishes.filter(|_| failure.is_in_doubt || failure.cause == Cause::Lost) {
-                        self.lease.doubt(key, head.origin, failure.cause == Cause::Lost);
-                    }
-                })
+                let result = request(self.lease.not_after_ms()).await;
+                result.inspect_err(|failure| self.note_doubt(publishes, failure))
             });
             let failure = match sent.await {
                 Err(failure) if failure.is_transient() => failure,
                 result => return result,
             };
             attempt += 1;
-            let is_slow = self.link.coordinator().runtime.now().since(began) >= self.remote.timeout();
-            // A local failure must not hide that the last round left the link `Stuck`.
-            if (attempt >= ATTEMPTS || is_slow) && (failure.cause != Cause::Local || self.lease.state.borrow().upload_failure.is_none()) {
-                self.lease.state.borrow_mut().upload_failure = Some(failure.clone());
+            let is_slow = runtime.now().since(began) >= self.remote.timeout();
+            let is_persistent = attempt >= ATTEMPTS || is_slow;
+            if is_persistent {
+                self.report(&failure);
             }
-            let is_patient = match retries {
-                Retries::Few => failure.cause == Cause::Throttled,
-                Retries::Many => true,
-                Retries::ManyUnlessLocal => failure.cause != Cause::Local,
-            };
-            let max_attempts = if is_patient { PATIENT_ATTEMPTS } else { ATTEMPTS };
-            if attempt >= max_attempts || (is_slow && !is_patient) {
+            let is_patient = retries.is_patient_with(&failure);
+            let gives_up = if is_patient { attempt >= PATIENT_ATTEMPTS } else { is_persistent };
+            if gives_up {
                 return Err(failure);
             }
             self.link.context.back_off(attempt - 1).await;
+        }
+    }
+
+    /// A request whose outcome is unknown may still publish its version.
+    fn note_doubt(&self, publishes: Option<(&Bytes, &Head)>, failure: &Failure) {
+        let is_lost = failure.cause == Cause::Lost;
+        if let Some((key, head)) = publishes
+            && (failure.is_in_doubt || is_lost)
+        {
+            self.lease.doubt(key, head.origin, is_lost);
+        }
+    }
+
+    /// Shows a failure in the link's status before the round ends. A local one must not hide that the last round left the link `Stuck`.
+    fn report(&self, failure: &Failure) {
+        let mut state = self.lease.state.borrow_mut();
+        if failure.cause != Cause::Local || state.upload_failure.is_none() {
+            state.upload_failure = Some(failure.clone());
         }
     }
 }
