@@ -207,7 +207,10 @@ def record(remote, bucket):
             time.sleep(0.3)
 
     def after(exchange):
-        key = unquote(urlsplit(exchange.path).path).removeprefix(f"/{bucket}/")
+        _, own_bucket, key = unquote(urlsplit(exchange.path).path).partition(f"/{bucket}/")
+        # The links of earlier tests share this remote, and may still be uploading.
+        if not own_bucket:
+            return
         with lock:
             if exchange.method == "PUT":
                 states.append(states[-1] | {key: exchange.body})
