@@ -248,10 +248,13 @@ function systemTests(): readonly Defined[] {
     ...files({ stage: 'release', needs: ['root', 'images', 'npm cache', 'arm machine'], usesAllCores: true }, /^test\/release\/arm-/),
     ...files({ stage: 'images', needs: ['root', 'images', 'source image'] }, /^test\/release\/source-image\./),
     ...files(upgrade, /^test\/upgrade\/(?!older-|kubernetes\.|mixed-rdma\.)/),
-    // Beside other jobs, nodes of 0.4.0 miss their pings during their first RDMA transfers, and this load retries no request.
+    // Beside other jobs, unoptimized nodes miss their pings during their first RDMA transfers, and these loads retry no request.
     ...files({ ...upgrade, usesAllCores: true }, /^test\/upgrade\/mixed-rdma\./),
     ...files(
-      withReleaseBuild('upgrade', 'root', 'python', 'libfabric', 'kubernetes', 'kubernetes add-ons', 'previous release'),
+      {
+        ...withReleaseBuild('upgrade', 'root', 'python', 'libfabric', 'kubernetes', 'kubernetes add-ons', 'previous release'),
+        usesAllCores: true,
+      },
       /^test\/upgrade\/kubernetes\./,
     ),
     ...files(withReleaseBuild('upgrade', 'python', 'older releases'), /^test\/upgrade\/older-/),

@@ -8,9 +8,10 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { cache } from './cache.mjs';
 
-export const PREVIOUS_RELEASE = 'e84c7ed1';
+export const PREVIOUS_RELEASE = '9ace3e1b';
+export const RELEASE_0_4 = 'e84c7ed1';
 /** Nodes of these releases have linked buckets. */
-export const RECENT_RELEASES = [PREVIOUS_RELEASE, '9ace3e1b'];
+export const RECENT_RELEASES = [RELEASE_0_4, PREVIOUS_RELEASE];
 export const OLDER_RELEASES = ['54ac2d92', '8ff2a777', 'b19badb2'];
 
 /** These nodes serve little load, so compiling them would take longer than their tests. */

@@ -1,6 +1,7 @@
 /**
- * One cluster of the previous release with tenants, linked buckets and RDMA is upgraded under a tenant's load without retries: first the chart
- * with its CRDs and operator, then the nodes. The control plane is real, and pods run as processes from the release that their image names.
+ * A cluster of the previous release with 12 + 4, tenants, linked buckets and RDMA is upgraded under a tenant's load without retries: first
+ * the chart with its CRDs and operator, then the nodes. The control plane is real, and pods run as processes from the release that their
+ * image names.
  */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
@@ -15,7 +16,6 @@ import { version } from '../architecture/version-files.ts';
 import { rawClient } from '../cluster/signed-request.ts';
 import { startControlPlane } from '../kube/control-plane.ts';
 import { GPU_AND_RDMA } from '../kube/fake-node.ts';
-import { FOUR_NODE_POOLS } from '../kube/four-nodes.ts';
 import { helmMust, operatorChart } from '../kube/helm.ts';
 import { allMembersServe, condition, type KubeCluster, startKubeCluster, storagePods, storagePodUids } from '../kube/kube-cluster.ts';
 import type { Environment } from '../linked/remotes.ts';
@@ -27,6 +27,14 @@ import { goOn, loadNode, type NodeLoad, onOneConnection } from './balanced-load.
 import { type LinkedLoad, startLinkedLoad } from './linked-load.ts';
 import { startRdmaLoad } from './rdma-load.ts';
 
+const NODE_COUNT = 8;
+const DRIVES = ['d0', 'd1'];
+const POOL = {
+  name: 'p0',
+  nodes: { count: NODE_COUNT, rdma: 'Require' },
+  drives: { directories: { parent: '/mnt/openlake', names: DRIVES, mountCheck: 'Directory' } },
+  erasure: { setSize: 16, parity: 4 },
+};
 const [TEAM, OTHER_TEAM] = ['vision', 'speech'];
 const LINKS = LINK_MODES.map((mode) => ({
   name: 'origin',
@@ -54,7 +62,7 @@ async function declareCluster(cluster: KubeCluster, links: LinkedLoad, more: obj
   const stringData = { AWS_ACCESS_KEY_ID: access_key, AWS_SECRET_ACCESS_KEY: secret_key };
   await cluster.plane.apply({ apiVersion: 'v1', kind: 'Secret', metadata: { name, namespace: cluster.namespace }, stringData });
   await cluster.apply({
-    pools: FOUR_NODE_POOLS,
+    pools: [POOL],
     io: { memory: '512Mi', cores: 1 },
     network: { rdmaLinks: 'Always' },
     allowedNamespaces: { from: 'All' },
@@ -66,7 +74,8 @@ async function declareCluster(cluster: KubeCluster, links: LinkedLoad, more: obj
 /** `current` is what the processes report, whatever the tag of their image says. A failed request ends the wait, while the logs show it. */
 async function awaitNodes(cluster: KubeCluster, wanted: string, clients: readonly NodeLoad[]): Promise<void> {
   // One wait for each node. The last one ends only when the cluster is whole.
-  for (const done of [1, 2, 3, Number.POSITIVE_INFINITY]) {
+  const counts = Array.from({ length: NODE_COUNT - 1 }, (_, index) => index + 1);
+  for (const done of [...counts, Number.POSITIVE_INFINITY]) {
     await cluster.waitUntil(`the nodes to run ${wanted}`, async () => {
       for (const client of clients) client.writes();
       const { status, metadata } = await cluster.get();
@@ -147,13 +156,13 @@ function logsOf({ runner }: KubeCluster): string {
   return running.map(({ name, image, log }) => `${name} (${image}):\n${log().split('\n').slice(-30).join('\n')}`).join('\n');
 }
 
-test(`a cluster of ${PREVIOUS_RELEASE} with tenants, linked buckets and RDMA is upgraded without a failed request`, async (context) => {
+test(`a cluster of ${PREVIOUS_RELEASE} with 12 + 4, tenants, linked buckets and RDMA is upgraded without a failed request`, async (context) => {
   assert.notEqual(previousVersion, version);
   await using plane = await startControlPlane();
-  const nodes = Array.from({ length: 4 }, () => ({ labels: GPU_AND_RDMA }));
+  const nodes = Array.from({ length: NODE_COUNT }, () => ({ labels: GPU_AND_RDMA }));
   await using cluster = await startKubeCluster(plane, {
     nodes,
-    drives: ['/mnt/openlake/d0'],
+    drives: DRIVES.map((name) => `/mnt/openlake/${name}`),
     releases: { [previousVersion]: previousFolder },
   });
   // The test's own address on the network of the pods.

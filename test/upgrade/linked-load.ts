@@ -25,7 +25,7 @@ export type LinkedLoad = AsyncDisposable & {
 };
 
 /** The remote listens on `address`, by default on loopback. `guard`: what a link of the older release has by default. */
-export async function startLinkedLoad(address?: string, guard = 'All'): Promise<LinkedLoad> {
+export async function startLinkedLoad(address?: string, guard = 'Uploads'): Promise<LinkedLoad> {
   await using stack = new AsyncDisposableStack();
   const { endpoint, keys } = stack.use(await startOrigin(address));
   const originClient = stack.use(
