@@ -12,6 +12,7 @@ from test_copy import COMMAND, contents
 from test_copy_options import INDEX, SHARDS, SINGLE, filters, sharded, stored
 
 from openlake import _copy
+from openlake._invalidation import invalid_content
 
 
 def put(client, prefix, files):
@@ -46,6 +47,17 @@ def test_overlapping_prefixes_are_read_before_they_are_replaced(origin, bucket_u
     put(origin, f"{bucket_url}/{source.rstrip('/')}/", files)
     assert _copy.copy(origin, f"{bucket_url}/{source}", f"{bucket_url}/{target}", False) == [True, True]
     assert all(origin.get(f"{bucket_url}/{target.rstrip('/')}/{name}") == content for name, content in files.items())
+
+
+@pytest.mark.parametrize(("source", "target", "unfinished", "whole"), [("a/", "a/old/", "old/", ""), ("a/old/", "a/", "", "old/")])
+def test_a_source_that_is_refused_is_not_replaced(origin, bucket_url, source, target, unfinished, whole):
+    refused = {f"{unfinished}config.json": invalid_content("config.json"), f"{unfinished}{SINGLE}": b"the only copy"}
+    files = refused | {f"{whole}config.json": b"{}", f"{whole}{SINGLE}": b"other", "notes.md": b"text"}
+    source, target = put(origin, f"{bucket_url}/{source}", files), f"{bucket_url}/{target}"
+    outcomes = _copy.copy(origin, source, target, False)
+    assert files.items() <= stored(origin, source).items()
+    assert codes(outcomes) == ["InvalidatedSource"] * 2 + ["IncompleteFolder"] * 2
+    assert origin.get(f"{target}notes.md") == b"text"
 
 
 def safetensors():

@@ -17,7 +17,7 @@ from ._cp.outcome import Outcome, report
 from ._cp.plan import Scope, plan_copy
 from ._cp.selection import Selection, select
 from ._cp.source import File, Filter, find_files, is_selected, say
-from ._cp.target import find_aliases, rounds, warn_of_older_settings, warn_of_older_weights
+from ._cp.target import find_aliases, find_replacing, rounds, warn_of_older_settings, warn_of_older_weights
 from ._errors import failed
 from ._local_io import is_stream
 from ._publish.target import Target
@@ -87,13 +87,29 @@ def _copy_in_rounds(job: _Job, selection: Selection) -> list[Outcome]:
     has_failed = False
     for files in rounds(job.scope.target, selection.files, job.source):
         if has_failed:
-            problem = "it could replace a source that was not copied"
-            outcomes += [report(file, failed(problem, "IncompleteFolder")) for file in files]
+            outcomes += [report(file, _endangers_source()) for file in files]
         else:
-            part = selection._replace(files=files, weights=selection.weights & _names(files))
-            outcomes += _plan_and_execute(job, part)
+            outcomes += _copy_round(job, selection, files)
             has_failed = any(isinstance(outcome, Exception) for outcome in outcomes)
     return outcomes
+
+
+def _copy_round(job: _Job, selection: Selection, files: list[File]) -> list[Outcome]:
+    """A refused file is in no round, so even the first one may have a file that would replace it."""
+    refused = [file for file, _ in selection.refused]
+    held_back = {file: _endangers_source() for file in find_replacing(job.scope.target, files, refused)}
+    admitted = [file for file in files if file not in held_back]
+    part = selection._replace(
+        files=admitted,
+        weights=selection.weights & _names(admitted),
+        refused=[*selection.refused, *held_back.items()],
+    )
+    outcomes = [report(file, error) for file, error in held_back.items()]
+    return outcomes + _plan_and_execute(job, part)
+
+
+def _endangers_source() -> Exception:
+    return failed("it could replace a source that was not copied", "IncompleteFolder")
 
 
 def _plan_and_execute(job: _Job, selection: Selection) -> list[Outcome]:

@@ -66,15 +66,21 @@ def _owners(places: Mapping[str, str]) -> dict[str, str]:
     return owners
 
 
+def find_replacing(target: Target, files: list[File], others: list[File]) -> list[File]:
+    """The files whose copies would overwrite the source of one of `others`."""
+    if not target.is_bucket:
+        return []
+    sources = {other.source for other in others}
+    return [file for file in files if place_of(target, file) in sources]
+
+
 def rounds(target: Target, files: list[File], source: str) -> list[list[File]]:
     """If one prefix is below the other, a file is copied before the one that replaces it."""
     if not target.is_bucket:
         return [files]
     source_prefix = source.removesuffix("/") + "/"
     target_prefix = target.place("")
-    sources = {file.source for file in files}
-    replaces_sources = any(target.place(str(file.name)) in sources for file in files)
-    if source_prefix == target_prefix or not replaces_sources:
+    if source_prefix == target_prefix or not find_replacing(target, files, files):
         return [files]
 
     outer, inner = sorted((source_prefix, target_prefix), key=len)
