@@ -2,10 +2,12 @@
 
 import contextlib
 import json
+import os
 from typing import BinaryIO
 
 from .._client import Client
 from .._object_info import is_url
+from .._publish.target import Target
 from .._weight_names import MAX_HEADER_BYTES, formats, whole_name
 from .source import File, read
 
@@ -29,11 +31,24 @@ def is_hollow(client: Client, file: File) -> bool:
     return False
 
 
+def would_replace_weights(target: Target, hollow: File) -> bool:
+    """Whether the target has real weights under the name of this file. False if that cannot be found out."""
+    with contextlib.suppress(OSError, ValueError):
+        place = target.place(str(hollow.name))
+        size = target.client.stat(place).size if target.is_bucket else os.path.getsize(place)
+        # An object does not show that it is cut off, but the copy of this very file has its size.
+        return size != hollow.size and not is_hollow(target.client, File(place, size, hollow.name))
+    return False
+
+
 def _is_pointer(client: Client, file: File) -> bool:
     return file.size in _POINTER_SIZES and read(client, file).startswith(_POINTER)
 
 
 def _is_cut_off(path: str, size: int) -> bool:
+    # Too short to show its format, and for weights in any.
+    if size <= _LENGTH_BYTES:
+        return True
     with open(path, "rb") as file:
         start = file.read(_LENGTH_BYTES + 1)
         if start.startswith(_ZIP_START) and path.endswith(".bin"):

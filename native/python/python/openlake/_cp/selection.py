@@ -13,7 +13,7 @@ from .._publish.one_model import find_stale
 from .._publish.target import Target
 from .._threads import in_parallel
 from .._weight_names import BOUND_INDEX, INDEX, is_model_file, saved_models, whole_name
-from .hollow import is_hollow
+from .hollow import is_hollow, would_replace_weights
 from .source import File, read, say
 
 
@@ -46,6 +46,8 @@ class _Survey(NamedTuple):
 
     defects: _Defects
     hollow_folders: set[str]
+    # By folder: a hollow file that would overwrite real weights.
+    destructive: dict[str, File]
     excluded: set[str]
 
 
@@ -56,9 +58,11 @@ def folder_of(file: File) -> str:
 def select(target: Target, found: list[File], is_wanted: Callable[[str], bool]) -> Selection:
     client = target.client
     wanted = [file for file in found if is_wanted(str(file.name))]
+    hollow = _find_hollow(client, wanted)
     survey = _Survey(
         defects=_find_defects(client, _model_files_beside(wanted, found)),
-        hollow_folders=_find_hollow_folders(client, wanted),
+        hollow_folders=set(map(folder_of, hollow)),
+        destructive={folder_of(file): file for file in hollow if would_replace_weights(target, file)},
         excluded={str(file.name) for file in found} - {str(file.name) for file in wanted},
     )
     stale = _find_stale(client, found, survey)
@@ -82,6 +86,11 @@ def _admit(selection: Selection, file: File, survey: _Survey, target: Target) ->
     if is_model_file(name) and folder_of(file) in survey.defects.unfinished_folders:
         problem = "a save is replacing the model in its folder, or was interrupted"
         selection.refused.append((file, failed(problem, "InvalidatedSource")))
+    elif is_model_file(name) and folder_of(file) in survey.destructive:
+        # The other files of the model stay too, or they would load together with the old weights.
+        hollow = survey.destructive[folder_of(file)]
+        problem = f"{hollow.source} has no whole weights, and would replace {target.place(str(hollow.name))}"
+        selection.refused.append((file, failed(f"{problem}. Complete the source, or delete that file", "IncompleteFolder")))
     elif name in survey.defects.leftovers:
         say(f"skipped {file.source}, which a later save has invalidated")
     elif absent and name.endswith(".metadata"):
@@ -170,11 +179,11 @@ def _find_defects(client: Client, files: Mapping[str, File]) -> _Defects:
     return _Defects(incomplete, leftovers, unfinished_folders, shards, unread)
 
 
-def _find_hollow_folders(client: Client, files: list[File]) -> set[str]:
+def _find_hollow(client: Client, files: list[File]) -> list[File]:
     hollow = [file for file in files if is_model_file(str(file.name)) and is_hollow(client, file)]
     for file in hollow:
         say(f"{file.source} is empty, cut off or a pointer of Git LFS, so the weights of its folder supersede nothing")
-    return set(map(folder_of, hollow))
+    return hollow
 
 
 def _find_stale(client: Client, found: list[File], survey: _Survey) -> set[str]:

@@ -1,0 +1,54 @@
+"""Files that have the name of weights but not their content cost the target no model."""
+
+import pytest
+from test_copy import contents
+from test_copy_losses import codes, put, safetensors
+from test_copy_options import SINGLE, sharded, stored
+
+from openlake import _copy
+
+POINTER = b"version https://git-lfs.github.com/spec/v1\noid sha256:%b\nsize 123456\n" % (b"0" * 64)
+HOLLOW = {"empty": b"", "pointer": POINTER, "only the length": safetensors()[:8], "cut": safetensors()[:-1]}
+MODEL = {SINGLE: safetensors(), "config.json": b"{}", "tokenizer.json": b"{}"}
+
+
+def write(folder, files):
+    for name, content in files.items():
+        (folder / name).write_bytes(content)
+    return str(folder)
+
+
+@pytest.mark.parametrize("size", [1, 8, 9])
+def test_weights_that_end_before_their_header_supersede_nothing(origin, bucket_url, tmp_path, size):
+    target = put(origin, f"{bucket_url}/m/", sharded(b"old"))
+    cut = {SINGLE: safetensors()[:size]}
+    assert _copy.copy(origin, write(tmp_path, cut), target, False) == [True]
+    assert stored(origin, target) == sharded(b"old") | cut
+
+
+@pytest.mark.parametrize("kind", HOLLOW)
+def test_an_upload_does_not_replace_weights_with_a_hollow_file(origin, bucket_url, tmp_path, kind):
+    target = put(origin, f"{bucket_url}/m/", MODEL)
+    source = write(tmp_path, dict.fromkeys(MODEL, b"[]") | {SINGLE: HOLLOW[kind], "notes.md": b"text"})
+    outcomes = _copy.copy(origin, source, target, False)
+    assert stored(origin, target) == MODEL | {"notes.md": b"text"}
+    assert codes(outcomes) == ["IncompleteFolder"] * len(MODEL)
+
+
+def test_a_download_does_not_replace_weights_with_a_pointer(origin, bucket_url, tmp_path):
+    source = put(origin, f"{bucket_url}/m/", MODEL | {SINGLE: POINTER})
+    outcomes = _copy.copy(origin, source, write(tmp_path, MODEL), False)
+    assert contents(tmp_path) == MODEL
+    assert codes(outcomes) == ["IncompleteFolder"] * len(MODEL)
+
+
+def test_a_hollow_file_is_copied_where_it_replaces_no_weights(origin, bucket_url, tmp_path):
+    for kind, is_copied in (("empty", True), ("pointer", True), ("cut", True), ("cut", False)):
+        source = write(tmp_path, {SINGLE: HOLLOW[kind]})
+        assert _copy.copy(origin, source, f"{bucket_url}/m/", False) == [is_copied]
+
+
+def test_a_hollow_file_replaces_weights_if_it_is_copied_alone(origin, bucket_url, tmp_path):
+    target = put(origin, f"{bucket_url}/m/", MODEL)
+    source = write(tmp_path, {SINGLE: POINTER})
+    assert _copy.copy(origin, f"{source}/{SINGLE}", target, False) == [True]
