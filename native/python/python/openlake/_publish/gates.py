@@ -79,6 +79,18 @@ class Gates:
                 self._target.write(name, content)
 
     def _etag(self, name: str) -> str | None:
-        with contextlib.suppress(FileNotFoundError, PermissionError):
-            return self._target.client.stat(self._target.place(name)).etag
+        """None if there is no such object."""
+        url = self._target.place(name)
+        try:
+            return self._target.client.stat(url).etag
+        except FileNotFoundError:
+            return None
+        except PermissionError:
+            return self._listed_etag(url)
+
+    def _listed_etag(self, url: str) -> str | None:
+        """For an object that may be written but not read. Without the permission to list, S3 reports a missing key as denied."""
+        with contextlib.suppress(PermissionError):
+            objects, _ = self._target.client.list_folder(url)
+            return next((info.etag for info in objects if info.url == url), None)
         return None
