@@ -190,6 +190,20 @@ def test_a_superseded_file_is_invalidated_at_a_remote_that_was_down(link, local,
     assert numbers_in(load_file(bucket_url + "/model/", client=origin).values()) == {2}
 
 
+def test_a_superseded_file_may_be_deleted_while_a_save_waits_for_the_remote(link, local, monkeypatch):
+    def delete_and_time_out(client, waited_for, deadline):
+        local.delete(url + SINGLE)
+        raise TimeoutError("the remote is late")
+
+    url = link("Backup") + "/model/"
+    save_pretrained(llama(1), url, client=local)
+    local.flush(url)
+    monkeypatch.setattr(_invalidation, "_wait_for_upload", delete_and_time_out)
+    with pytest.warns(RuntimeWarning, match="the remote is late"):
+        save_pretrained(llama(2), url, client=local, **SHARDED)
+    assert numbers_in(load_file(url, client=local).values()) == {2}
+
+
 def test_a_copy_of_weights_alone_is_not_hidden_by_the_stored_configuration(link, local, tmp_path):
     url = link("Backup") + "/model/"
     save_pretrained(llama(1), url, client=local, **SHARDED)

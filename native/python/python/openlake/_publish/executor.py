@@ -146,14 +146,21 @@ class Executor:
                     self.warnings.append(f"renamed {place} to {aside}, because readers would load it with or instead of the new weights")
 
     def _delete_obsolete(self, name: str, may_stay: bool) -> None:
-        client = self.target.client
         place = self.target.place(name)
         with _explaining_failure(place, "deleted"):
             # A delete would cancel the upload of the invalid content.
-            if may_stay and self._is_remote_late and is_invalidated(client, client.stat(place)):
+            if may_stay and self._is_remote_late and self._is_invalid_or_gone(place):
                 return
             self.before_commit(name)
             self.delete(name)
+
+    def _is_invalid_or_gone(self, url: str) -> bool:
+        client = self.target.client
+        try:
+            return is_invalidated(client, client.stat(url))
+        except FileNotFoundError:
+            # Another writer has deleted it during the wait for the remote.
+            return True
 
 
 @contextlib.contextmanager
