@@ -209,6 +209,12 @@ def test_a_delete_that_is_denied_ends_with_a_summary(store, proxy, monkeypatch):
     assert status == 1 and "cannot be deleted" in output and "3 copied, 0 already there, 1 failed" in output
 
 
+def test_a_dry_run_names_the_temporary_index(store, origin, capsys):
+    source, target = store("new", sharded(b"new")), store("old", {SINGLE: b"old"})
+    _copy.copy(origin, source, target, False, _copy.Options(is_dry_run=True))
+    assert capsys.readouterr().out.splitlines()[0] == f"(dryrun) write temporary index: {target}{INDEX}"
+
+
 def test_a_dry_run_needs_the_bucket(store, bucket_url):
     status, output = cp(store("a", {"key": b"data"}), f"{bucket_url}-missing/", "--dryrun")
     assert status == 1 and "NoSuchBucket" in output

@@ -26,6 +26,7 @@ from .source import SMALL_BYTES, File, for_each, say
 from .target import place_of
 
 _DRY_RUN_VERBS = {
+    "guard": "write temporary index",
     "gate": "invalidate",
     "invalidate": "invalidate",
     "invalidate_unseen": "invalidate",
