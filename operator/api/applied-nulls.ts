@@ -4,6 +4,7 @@
  * A client-side `kubectl apply` sends no nulls, and a merge patch takes them for removals. The spec would then be wider than the one that
  * the same manifest gives with other tools, where the operator refuses the null. kubectl and Argo CD keep the manifest in an annotation.
  */
+import { isAllow } from '../../node/policy/json-statements.ts';
 import { isObject, parseJson } from '../../node/text/json.ts';
 import { type FieldSchema, schemaOfField } from './unknown-fields.ts';
 
@@ -23,8 +24,8 @@ function restore(schema: FieldSchema, stored: unknown, applied: unknown): unknow
   if (applied === null && schema.nullable === true && isUnset(schema, stored)) return null;
   if (Array.isArray(stored)) return stored.map((entry, index) => restore(schema.items ?? {}, entry, entryOf(applied, index, stored)));
   if (!isObject(stored)) return stored;
-  const isPolicyStatement = schema.properties === undefined && stored['Effect'] === 'Allow';
-  if (isPolicyStatement) return restoreCondition(stored, fieldOf(applied, 'Condition'));
+  const isAllowStatement = schema.properties === undefined && isAllow(stored);
+  if (isAllowStatement) return restoreCondition(stored, fieldOf(applied, 'Condition'));
   return restoreFields(stored, applied, (key, field, appliedField) => restore(schemaOfField(schema, key), field, appliedField));
 }
 

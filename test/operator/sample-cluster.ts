@@ -67,3 +67,10 @@ export function wholeConfigs(files: Readonly<Record<string, string>>): Map<strin
   const nodes = Object.entries(files).filter(([file]) => file.endsWith('.toml') && !file.startsWith('_'));
   return new Map(nodes.map(([file, own]) => [file.replace(/\.toml$/, ''), joinParts(own, shared)]));
 }
+
+/** What the API server stores after a client-side `kubectl apply`: the spec without its nulls, and the manifest in an annotation. */
+export function appliedWithKubectl(spec: object): { spec: object; metadata: { annotations: Record<string, string> } } {
+  const withoutNulls = JSON.stringify(spec, (_key, value: unknown) => value ?? undefined);
+  const annotations = { 'kubectl.kubernetes.io/last-applied-configuration': JSON.stringify({ spec }) };
+  return { spec: JSON.parse(withoutNulls) as object, metadata: { annotations } };
+}

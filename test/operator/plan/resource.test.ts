@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readAppliedSecrets } from '../../../operator/observe/applied-config.ts';
 import { planPass } from '../../../operator/plan/pass.ts';
+import { appliedWithKubectl } from '../sample-cluster.ts';
 import { runningSnapshot } from '../sample-snapshot.ts';
 import { condition, conditionText, filesOf, withFields } from './pass-views.ts';
 
@@ -18,6 +19,20 @@ test('a rule of a remote that has an unknown field allows nothing, and the other
   assert.deepEqual(structuredClone(readAppliedSecrets(filesOf(pass))?.remotes?.[0]?.allow), [allow[1]]);
   assert.match(conditionText(pass.status, 'Stalled'), /^True UnknownField: spec\.remotes\[0\]\.allow\[0\]\.prefixes is an unknown key/);
   assert.match(condition(pass.status, 'Ready'), /^True/);
+});
+
+test("a rule of a remote allows nothing if the cluster's annotation shows that kubectl has removed a null from it", () => {
+  const allow = [
+    { namespace: 'vision', bucket: 'corp', prefix: null },
+    { namespace: 'speech', bucket: 'corp' },
+  ];
+  const { spec, metadata } = appliedWithKubectl({
+    remotes: [{ name: 'origin', provider: 'AWS', credentials: { anonymous: true }, allow }],
+  });
+  const snapshot = withFields(runningSnapshot(), spec);
+  const pass = planPass({ ...snapshot, cluster: { ...snapshot.cluster, annotations: metadata.annotations } });
+  assert.deepEqual(structuredClone(readAppliedSecrets(filesOf(pass))?.remotes?.[0]?.allow), [allow[1]]);
+  assert.match(conditionText(pass.status, 'Stalled'), /^True UnknownField: spec\.remotes\[0\]\.allow\[0\]\.prefix = null/);
 });
 
 test('a quantity that Kubernetes cannot parse stalls the cluster with its field and value', () => {
