@@ -1,13 +1,14 @@
 /** `kubectl openlake enable`: makes a cluster admit a team's namespace, and lets the operator write the Secrets of its users. */
 import type { KubernetesObject, V1Namespace, V1RoleBinding, V1RoleBindingList } from '@kubernetes/client-node';
 import { stringify } from 'yaml';
-import { type OpenLakeCluster, SpecSchema } from '../../api/cluster.ts';
+import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { SelectorSpec } from '../../api/label-selector.ts';
-import { describeUnknown, splitUnknown } from '../../api/unknown-fields.ts';
+import { describeUnknown } from '../../api/unknown-fields.ts';
 import { isConflict, isNotFound, unless } from '../../kube/errors.ts';
 import { deleteObject, getObject } from '../../kube/patch.ts';
 import { type Resource, resourcePath, resources } from '../../kube/resources.ts';
 import { LocalError } from '../../local/local-error.ts';
+import { unknownFieldsOf } from '../../tenants/find-cluster.ts';
 import type { Access } from './access.ts';
 import { type Admission, admitNamespace } from './admit-namespace.ts';
 import { findCluster } from './find-cluster.ts';
@@ -76,8 +77,6 @@ export async function enableNamespace(access: Access, { team, name, dryRun, prin
   return 0;
 }
 
-const ALLOWED = 'spec.allowedNamespaces';
-
 type Request = { readonly cluster: string; readonly team: string; readonly labels: Record<string, string>; readonly dryRun: boolean };
 
 /** Changes the cluster's selector if that is needed. */
@@ -85,8 +84,9 @@ async function admit({ client, namespace }: Access, request: Request): Promise<E
   const { cluster: name, team, labels, dryRun } = request;
   const path = resourcePath(resources.clusters, { namespace, name });
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt += 1) {
-    const { metadata, spec } = (await client.request({ method: 'GET', path })) as OpenLakeCluster & KubernetesObject;
-    const refusal = describeUnknown(splitUnknown(SpecSchema.properties.allowedNamespaces, spec.allowedNamespaces, ALLOWED).unknown);
+    const cluster = (await client.request({ method: 'GET', path })) as OpenLakeCluster & KubernetesObject;
+    const { metadata, spec } = cluster;
+    const refusal = describeUnknown(unknownFieldsOf(cluster, 'allowedNamespaces'));
     if (refusal !== undefined) throw new LocalError(`Cluster ${namespace}/${name}: ${refusal}. Correct it, and run this command again`);
     const admission = admitNamespace(spec.allowedNamespaces, { name: team, labels });
     if (admission.kind === 'refused')

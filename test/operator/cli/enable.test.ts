@@ -1,0 +1,48 @@
+/** `kubectl openlake enable` with a mistake in the cluster's spec. test/kube/teams.test.ts has the rest, on a real API server. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Access } from '../../../operator/cli/kube/access.ts';
+import { enableNamespace } from '../../../operator/cli/kube/enable.ts';
+import type { KubeClient } from '../../../operator/kube/client.ts';
+import { appliedWithKubectl, sampleCluster } from '../sample-cluster.ts';
+
+const BINDING = { roleRef: { kind: 'ClusterRole', name: 'operator' }, subjects: [{ kind: 'ServiceAccount', namespace: 'home' }] };
+
+/** `stored`: the fields that differ from the sample cluster's. */
+function apiServerWith(stored: { readonly spec: object; readonly metadata?: object }) {
+  const sample = sampleCluster();
+  const cluster = { metadata: { ...sample.metadata, ...stored.metadata }, spec: { ...sample.spec, ...stored.spec } };
+  const writes: string[] = [];
+  const request: KubeClient['request'] = async ({ method, path }) => {
+    if (method !== 'GET') writes.push(path);
+    if (path.endsWith('/openlakeclusters/sample')) return cluster;
+    if (path.endsWith('/rolebindings')) return { items: [BINDING] };
+    return path.includes('/rolebindings/') ? BINDING : {};
+  };
+  const access = { client: { request }, namespace: 'home' } as Access;
+  const enable = () => enableNamespace(access, { team: 'vision', name: 'sample', dryRun: false, print: () => undefined });
+  return { enable, writes };
+}
+
+const selecting = (selector: object): object => ({ allowedNamespaces: { from: 'Selector', selector } });
+
+const MISTAKES = [
+  ['an unknown field', { spec: selecting({ matchLabel: { team: 'red' } }) }, 'matchLabel is an unknown key'],
+  ['a null', { spec: selecting({ matchLabels: null }) }, 'matchLabels = null'],
+  ['a null that kubectl has removed', appliedWithKubectl(selecting({ matchLabels: null })), 'matchLabels = null'],
+] as const;
+
+for (const [mistake, stored, problem] of MISTAKES)
+  test(`enable changes nothing while the selector has ${mistake}`, async () => {
+    const { enable, writes } = apiServerWith(stored);
+    const message = new RegExp(`^Cluster home/sample: spec.allowedNamespaces.selector.${problem}.*run this command again$`);
+    await assert.rejects(enable(), { message });
+    assert.deepEqual(writes, []);
+  });
+
+test('an unknown field in another part of the spec does not keep a namespace from being enabled', async () => {
+  const rateLimits = [{ kind: 'User', name: 'job', requestsPerSecond: 5, bytesPerSec: 1 }];
+  const { enable, writes } = apiServerWith({ spec: { allowedNamespaces: { from: 'All' }, rateLimits } });
+  assert.equal(await enable(), 0);
+  assert.ok(writes.includes('/api/v1/namespaces/vision'));
+});
