@@ -9,7 +9,7 @@ import { type Finding, no, writeCondition } from '../plan/conditions.ts';
 import { conditionOf, type Member, type Outcome } from './members.ts';
 import { isLapse } from './namespaces.ts';
 import type { PassContext } from './pass.ts';
-import { NoAnswer } from './storage-client.ts';
+import { isTransient, NoAnswer } from './storage-client.ts';
 
 /** How often a resource is checked for drift. */
 const STEADY_MS = 300_000;
@@ -63,7 +63,7 @@ export function explainFailure(error: unknown): Outcome {
   if (isForbidden(error) || isRefused(error))
     return { ready: no('ChildRefused', error.message), isStalled: true, requeueAfterMs: REFUSED_MS };
   if (!(error instanceof AwsError || error instanceof NoAnswer)) throw error;
-  if (error instanceof NoAnswer || (error.status >= 500 && error.status !== 501)) return { ready: no('StorageUnavailable', error.message) };
+  if (error instanceof NoAnswer || isTransient(error)) return { ready: no('StorageUnavailable', error.message) };
   const tooOld = no('NodesTooOld', `the cluster's nodes do not support this request: ${error.message}`);
   return { ready: error.status === 501 ? tooOld : no('RequestRefused', error.message), isStalled: true };
 }

@@ -38,6 +38,13 @@ export function hasCode(...codes: readonly string[]): (error: unknown) => boolea
   return (error) => error instanceof AwsError && codes.includes(error.code);
 }
 
+/** Whether the error says nothing about the request: it arrived too slowly, was throttled, or met a fault of the cluster. */
+export function isTransient({ status, code }: AwsError): boolean {
+  // Nodes answer slow headers with 408, and a slow body with 400 RequestTimeout.
+  const hasTimedOut = status === 408 || code === 'RequestTimeout';
+  return hasTimedOut || status === 429 || (status >= 500 && status !== 501);
+}
+
 /** Longer than a node's own timeout for drives. */
 const TIMEOUT_MS = 20_000;
 /** How many nodes are tried. More than one is rarely down at a time. */

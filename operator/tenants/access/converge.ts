@@ -7,7 +7,7 @@
 import { AwsError } from '../../../node/client/aws-client.ts';
 import { readSetting } from '../bucket/apply-settings.ts';
 import { findOwner } from '../bucket/claim-bucket.ts';
-import { NoAnswer, type StorageClient } from '../storage-client.ts';
+import { isTransient, NoAnswer, type StorageClient } from '../storage-client.ts';
 import { type Plan, planAccess } from './plan.ts';
 import { applyStep, readIdentities } from './requests.ts';
 import type { Holder, Identities, Step, Stored, StoredBucket, Wanted } from './state.ts';
@@ -168,11 +168,12 @@ async function applyOrRefuse(storage: StorageClient, step: Step, { seen, done }:
   }
 }
 
-const TRANSIENT = ['NoSuchBucket', 'OperationAborted', 'ConcurrentModification'];
+/** The codes of a request that has met a concurrent change. */
+const RACES = ['NoSuchBucket', 'OperationAborted', 'ConcurrentModification'];
 
 /** Whether nodes would reject the same request again. */
 function isRefusal(error: unknown): error is AwsError {
-  return error instanceof AwsError && (error.status < 500 || error.status === 501) && !TRANSIENT.includes(error.code);
+  return error instanceof AwsError && !isTransient(error) && !RACES.includes(error.code);
 }
 
 async function readBucket(storage: StorageClient, name: string): Promise<StoredBucket> {
