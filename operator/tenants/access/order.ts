@@ -30,6 +30,8 @@ export type Change = {
   readonly stage: (typeof STAGES)[number];
   /** Whether another change has to be in effect first. */
   readonly waits: boolean;
+  /** The new Denies and revocations of other policies among those. Ahead of them, it could grant what neither spec grants. */
+  readonly awaitedLimits: readonly Change[];
   /** Whether it has failed, or waits for one that has. */
   readonly isStuck: boolean;
 };
@@ -57,7 +59,12 @@ function placeBehind(earlier: readonly Change[], changes: readonly Change[]): re
     // A request is decided by one user and one bucket, so the policies of two users, or of two buckets, never meet.
     const ofOtherKind = nearby.filter((other) => isOfBucket(other) !== isOfBucket(change));
     const awaited = [...ofSameHolder, ...ofOtherKind].filter((other) => mustPrecede(other, change));
-    return { ...change, waits: awaited.length > 0, isStuck: change.isStuck || awaited.some(({ isStuck }) => isStuck) };
+    return {
+      ...change,
+      waits: awaited.length > 0,
+      awaitedLimits: awaited.filter((other) => isLimit(other) && other.policy !== change.policy),
+      isStuck: change.isStuck || awaited.some(({ isStuck }) => isStuck),
+    };
   });
 }
 
@@ -66,9 +73,14 @@ function waitTogether(changes: readonly Change[]): readonly Change[] {
   const waitingByPolicy = new Map(changes.filter(({ waits }) => waits).map((change) => [change.policy, change]));
   return changes.map((change) => {
     const waiting = waitingByPolicy.get(change.policy);
-    return waiting === undefined ? change : { ...change, waits: true, isStuck: change.isStuck || waiting.isStuck };
+    if (waiting === undefined) return change;
+    const { awaitedLimits } = change.waits ? change : waiting;
+    return { ...change, waits: true, awaitedLimits, isStuck: change.isStuck || waiting.isStuck };
   });
 }
+
+/** Whether it takes access away. */
+export const isLimit = ({ stage }: Change): boolean => stage === 'addDeny' || stage === 'removeAllow';
 
 const isOfBucket = ({ policy }: Change): boolean => policy.userArn === undefined;
 
@@ -90,7 +102,7 @@ function changesOf(policy: ChangingPolicy): readonly Change[] {
   const change = (statement: JsonStatement, stage: Change['stage']): Change => {
     // Nodes accept or reject a bucket's policy as a whole.
     const scope = scopeOf(userArn === undefined ? { Resource: bucketArns(name) } : statement);
-    return { policy, statement, scope, bucket: bucketOf(scope), stage, waits: false, isStuck: hasFailed };
+    return { policy, statement, scope, bucket: bucketOf(scope), stage, waits: false, awaitedLimits: [], isStuck: hasFailed };
   };
   const addAllow = userArn === undefined ? 'addBucketAllow' : 'addUserAllow';
   const additions = uncovered(goal, stored).map((statement) => change(statement, isAllow(statement) ? addAllow : 'addDeny'));

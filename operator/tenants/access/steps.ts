@@ -1,4 +1,5 @@
-/** Chooses the steps of one round: those of the first of three kinds that has any. Pure. */
+/** Chooses the steps of one round: those of the first kind that has any. Pure. */
+import type { AwsError } from '../../../node/client/aws-client.ts';
 import { LOCKOUT_POLICY } from '../../../node/names/namespace-protocol.ts';
 import { documentOf, except } from '../../../node/policy/json-statements.ts';
 import { endAccess } from './end-access.ts';
@@ -21,7 +22,7 @@ type Round = {
 
 /** In the order revoke, deny, allow. */
 export function chooseSteps(round: Round): readonly Step[] {
-  const kinds = [endingsOfAccess, orderedSteps, wholeWrites];
+  const kinds = [endingsOfAccess, orderedSteps, shortcuts, earlyRevocations, wholeWrites];
   for (const stepsOf of kinds) {
     const steps = stepsOf(round).filter((step) => maySucceed(step, round.stored));
     if (steps.length > 0) return PHASES.flatMap((phase) => steps.filter((step) => step.phase === phase));
@@ -49,10 +50,74 @@ function orderedSteps(round: Round): readonly Step[] {
   return [...revocations, ...newUsers];
 }
 
-/** A mix of old and new statements can be rejected where the new ones are not, for example for its size. */
+/**
+ * A mix of old and new statements can be rejected where the new ones are not, for example for its size. Then only the changes wait that
+ * could grant too much, although access that both specs grant may be interrupted.
+ */
+function shortcuts(round: Round): readonly Step[] {
+  return blockedPolicies(round).flatMap((blocked) => writeAhead(blocked, waitsForLimit));
+}
+
+/** A revocation may wait for an Allow that has no room beside a Deny, whose removal waits for that revocation. It then goes first. */
+function earlyRevocations(round: Round): readonly Step[] {
+  const deadlocked = blockedPolicies(round).filter((blocked) => lacksRoom(blocked, round) && !waitsForFailure(blocked));
+  const awaited = new Set(deadlocked.flatMap(limitsAwaitedBy));
+  const awaitedPolicies = pendingPolicies(round).filter(({ changes }) => changes.some((change) => awaited.has(change)));
+  return awaitedPolicies.flatMap((pending) => writeAhead(pending, (change) => change.waits && !awaited.has(change)));
+}
+
+/**
+ * The last resort. If there is room, nodes object to a new statement, and the goal changes once they have rejected the whole policy too.
+ * If there is none, as when two large policies swap their positions, no order is safe, but otherwise their new Denies would never apply.
+ */
 function wholeWrites(round: Round): readonly Step[] {
-  const blocked = [...nextWrites(round)].filter(([, step]) => !maySucceed(step, round.stored));
-  return blocked.map(([policy]) => writeOf(policy, policy.document, 'allow'));
+  // It would grant too much for as long as the failure lasts.
+  const mustWait = (blocked: Pending): boolean => lacksRoom(blocked, round) && waitsForFailure(blocked);
+  const due = blockedPolicies(round).filter((blocked) => !mustWait(blocked));
+  return due.map(({ policy }) => writeOf(policy, policy.document, 'allow'));
+}
+
+type Pending = { readonly policy: ChangingPolicy; readonly changes: readonly Change[] };
+
+function pendingPolicies({ changes }: Round): readonly Pending[] {
+  const changesByPolicy = Map.groupBy(changes, ({ policy }) => policy);
+  return [...changesByPolicy].map(([policy, ownChanges]) => ({ policy, changes: ownChanges }));
+}
+
+/** Those whose next write nodes have rejected. */
+function blockedPolicies(round: Round): readonly Pending[] {
+  const writes = nextWrites(round);
+  return pendingPolicies(round).filter(({ policy }) => {
+    const write = writes.get(policy);
+    return write !== undefined && !policy.hasFailed && !maySucceed(write, round.stored);
+  });
+}
+
+const waitsForLimit = ({ awaitedLimits }: Change): boolean => awaitedLimits.length > 0;
+const limitsAwaitedBy = ({ changes }: Pending): readonly Change[] => changes.flatMap(({ awaitedLimits }) => awaitedLimits);
+const waitsForFailure = (pending: Pending): boolean => limitsAwaitedBy(pending).some(({ isStuck }) => isStuck);
+
+/** Whether nodes have rejected even its shortcut for its size. */
+function lacksRoom(blocked: Pending, { stored }: Round): boolean {
+  const refusal = stored.refusals.get(blocked.policy.holder)?.get(documentAhead(blocked, waitsForLimit));
+  return refusal !== undefined && isTooLarge(refusal);
+}
+
+/** S3 has no code of its own for that (node/policy/bucket-policy.ts). */
+function isTooLarge({ code, message }: AwsError): boolean {
+  return code === 'LimitExceeded' || message.includes('exceeds the maximum allowed size');
+}
+
+/** None if it would change nothing. */
+function writeAhead(pending: Pending, stillWaits: (change: Change) => boolean): readonly Step[] {
+  const document = documentAhead(pending, stillWaits);
+  return document === pending.policy.present ? [] : [writeOf(pending.policy, document, 'allow')];
+}
+
+/** The next document if fewer changes wait than usual. */
+function documentAhead({ policy, changes }: Pending, stillWaits: (change: Change) => boolean): string {
+  const sooner = changes.map((change) => ({ ...change, waits: stillWaits(change) }));
+  return nextDocument(policy, sooner);
 }
 
 function creations({ wanted, stored }: Round): readonly Step[] {

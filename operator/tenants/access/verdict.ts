@@ -1,6 +1,6 @@
 /** What the plan means for one user: whether they may have keys, and what their status says. Pure. */
 import { mayConcern } from '../../../node/policy/missing-principals.ts';
-import type { Change } from './order.ts';
+import { type Change, isLimit } from './order.ts';
 import type { PlannedUser } from './planned-users.ts';
 import type { Stored } from './state.ts';
 import type { UserGoal } from './user-goal.ts';
@@ -21,8 +21,9 @@ export function judgeUser(user: PlannedUser, context: Context): UserVerdict {
   return { ...shortfalls, mayHaveKeys: !lacksLimit, isWaiting: user.changingPolicies.length > 0 };
 }
 
-function limitsUser({ stage, policy, statement, isStuck }: Change, { wanted, own }: PlannedUser, { stored, home }: Context): boolean {
-  if (stage !== 'addDeny' && stage !== 'removeAllow') return false;
+function limitsUser(change: Change, { wanted, own }: PlannedUser, { stored, home }: Context): boolean {
+  const { policy, statement, isStuck } = change;
+  if (!isLimit(change)) return false;
   if (policy.userArn !== undefined) return policy.userArn === own.arn;
   if (!mayConcern(statement, own.arn)) return false;
   // Another namespace can name any user, so its failure must not keep them from their keys.

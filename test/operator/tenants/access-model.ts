@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { AwsError } from '../../../node/client/aws-client.ts';
 import { readBucketPolicy } from '../../../node/policy/bucket-policy.ts';
+import { problemOf } from '../../../node/policy/missing-principals.ts';
 import { replacePrincipals } from '../../../node/policy/principals.ts';
 import { isPublic } from '../../../node/policy/public.ts';
 import type { Choice, Statement } from '../../../node/policy/statement.ts';
@@ -73,6 +74,17 @@ export function isAllowed(statements: readonly Statement[], request: Request): b
   return applying.length > 0 && applying.every(({ effect }) => effect === 'allow');
 }
 
+/** Of a bucket's policy, and of each policy of an OpenLakeUser. */
+const MAX_BYTES = 20_480;
+
+function checkSize(step: Step): AwsError | undefined {
+  if (!('document' in step) || step.document.length <= MAX_BYTES) return undefined;
+  if (step.kind === 'userPolicy') return new AwsError({ status: 409, code: 'LimitExceeded', message: 'too large' });
+  // The plan knows this refusal by the nodes' wording.
+  const message = problemOf(() => compile(step.document, step.name)) ?? assert.fail('nodes accept larger policies');
+  return new AwsError({ status: 400, code: 'MalformedPolicy', message });
+}
+
 type User = { readonly id: string; readonly namespace: string; readonly policies: Map<string, string>; isActive: boolean | undefined };
 type Bucket = { readonly namespace: string; source: string; ids: ReadonlyMap<string, string>; blocksPublic: boolean };
 
@@ -109,9 +121,10 @@ export class AccessModel {
       const plan = planAccess(wanted, { ...this.observe(), refusals, failures });
       for (const step of plan.steps) {
         if (failing.includes(step.holder)) failures.set(step.holder, new Error('failed'));
-        else if (!this.#apply(step) && 'document' in step) {
-          const error = new AwsError({ status: 403, code: 'AccessDenied', message: 'public policies are blocked' });
-          refusals.set(step.holder, new Map([...(refusals.get(step.holder) ?? []), [step.document, error]]));
+        else {
+          const error = this.#tryStep(step);
+          if (error !== undefined && 'document' in step)
+            refusals.set(step.holder, new Map([...(refusals.get(step.holder) ?? []), [step.document, error]]));
         }
         if (!afterStep(step)) return undefined;
       }
@@ -141,6 +154,13 @@ export class AccessModel {
       principals: new Set([...this.users].flatMap(([name, { id }]) => [arnOf(name), id])),
       buckets: new Map([...this.buckets].map(([name, { namespace }]) => [name, { namespace, policy: this.policy(name) }])),
     };
+  }
+
+  /** Returns the refusal, if any. */
+  #tryStep(step: Step): AwsError | undefined {
+    const refusal = checkSize(step);
+    if (refusal !== undefined || this.#apply(step)) return refusal;
+    return new AwsError({ status: 403, code: 'AccessDenied', message: 'public policies are blocked' });
   }
 
   /** Returns false for a refusal. Throws for a document that validation should have found invalid. */

@@ -1,0 +1,70 @@
+/** The access plan when a policy has room for its old statements and for its new ones, but not for a mix of them. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Holder, Wanted } from '../../../operator/tenants/access/state.ts';
+import { AccessModel, arnOf, policyOf, wantedBucket, wantedUser } from './access-model.ts';
+
+const USER = 'home.job';
+const KEYS = ['old/k', 'new/k', 'new/secret/k', 'other/k'];
+
+const reading = (Effect: string, prefix: string) => ({ Effect, Action: 's3:GetObject', Resource: [`arn:aws:s3:::a/${prefix}*`] });
+const ofBucket = (statement: object): object => ({ ...statement, Principal: { AWS: arnOf(USER) } });
+/** A document has room for only one large statement. */
+function large(statement: ReturnType<typeof reading>): object {
+  const padding = Array.from({ length: 20 }, (_, index) => `${statement.Resource[0]}${index}${'x'.repeat(600)}`);
+  return { ...statement, Resource: [...statement.Resource, ...padding] };
+}
+
+function wanted(bucketPolicy: readonly object[], ...userPolicies: readonly (readonly object[])[]): Wanted {
+  const policies = userPolicies.map((statements) => policyOf(...statements));
+  return { home: 'home', buckets: [wantedBucket('a', policyOf(...bucketPolicy.map(ofBucket)))], users: [wantedUser(USER, { policies })] };
+}
+
+function clusterWith(first: Wanted) {
+  const model = new AccessModel();
+  model.addBucket('a');
+  model.run(first);
+  const readable = (): readonly string[] => KEYS.filter((key) => model.judge()({ user: USER, bucket: 'a', action: 's3:GetObject', key }));
+  /** One pass, in which the user never gets the secret. */
+  const run = (next: Wanted, failing: readonly Holder[] = []): void => {
+    model.run(next, (step) => !readable().includes('new/secret/k') || assert.fail(`too early: ${JSON.stringify(step)}`), failing);
+  };
+  return { model, readable, run };
+}
+
+test("a bucket's new Allow waits for a user's Deny that has failed, while its own new Deny applies", () => {
+  const { readable, run } = clusterWith(wanted([large(reading('Allow', 'old/'))], [reading('Allow', 'other/')]));
+  assert.deepEqual(readable(), ['old/k', 'other/k']);
+  const next = wanted(
+    [reading('Allow', 'new/'), large(reading('Deny', 'other/'))],
+    [reading('Allow', 'other/'), reading('Deny', 'new/secret/')],
+  );
+  run(next, [`user/${USER}`]);
+  assert.deepEqual(readable(), []);
+  run(next);
+  assert.deepEqual(readable(), ['new/k']);
+});
+
+test("a user's new Allow waits for a bucket's Deny that has failed, also if no other write is possible", () => {
+  const { readable, run } = clusterWith(wanted([], [large(reading('Deny', 'new/'))]));
+  const next = wanted([reading('Deny', 'new/secret/')], [reading('Allow', 'new/'), large(reading('Deny', 'other/'))]);
+  run(next, ['bucket/a']);
+  assert.deepEqual(readable(), []);
+  run(next);
+  assert.deepEqual(readable(), ['new/k']);
+});
+
+test("a bucket's Deny outlasts the user's Allow that it has limited, although the Allow that replaces it has no room beside it", () => {
+  const { readable, run } = clusterWith(wanted([large(reading('Deny', 'new/secret/'))], [reading('Allow', 'new/')]));
+  run(wanted([large(reading('Allow', 'new/k'))]));
+  assert.deepEqual(readable(), ['new/k']);
+});
+
+test('two large policies can swap their positions', () => {
+  const first = [large(reading('Deny', 'old/'))];
+  const second = [large(reading('Deny', 'other/'))];
+  const { model, readable } = clusterWith(wanted([reading('Allow', '')], first, second));
+  const plan = model.run(wanted([reading('Allow', '')], second, first));
+  assert.equal(plan?.users.get(USER)?.isWaiting, false);
+  assert.deepEqual(readable(), ['new/k', 'new/secret/k']);
+});
