@@ -19,6 +19,7 @@ import {
 import { mayConcern } from '../../../node/policy/missing-principals.ts';
 import type { ChangingPolicy } from './state.ts';
 
+/** A change waits only for earlier stages, so no two changes wait for each other. */
 const STAGES = ['addDeny', 'addBucketAllow', 'addUserAllow', 'removeAllow', 'removeDeny'] as const;
 
 export type Change = {
@@ -84,15 +85,21 @@ export const isLimit = ({ stage }: Change): boolean => stage === 'addDeny' || st
 
 const isOfBucket = ({ policy }: Change): boolean => policy.userArn === undefined;
 
+/** `earlier` is of an earlier stage. The first rule that applies decides. */
 function mustPrecede(earlier: Change, later: Change): boolean {
+  // No request is decided by both, so their order cannot show.
   if (!mayOverlap(earlier.scope, later.scope)) return false;
   // One write makes both.
   if (earlier.policy === later.policy && !earlier.waits) return false;
+  // Both only take access away, so either order is safe, and a revocation must not be delayed.
   if (later.stage === 'removeAllow' && earlier.stage === 'addDeny') return false;
+  // A statement may be moving between the policies of one user, or be replaced within a policy, and must not be missing in between.
   if (earlier.policy.holder === later.policy.holder) return true;
+  // Whomever it names: if nodes reject the bucket's policy, no user may gain access to that bucket, and only the write shows that.
   if (isOfBucket(earlier) && earlier.stage !== 'removeAllow' && later.stage !== 'removeAllow') return true;
   // A revocation does not wait for the failure of another resource to end.
   if (later.stage === 'removeAllow' && earlier.isStuck) return false;
+  // A bucket's statement about other principals decides none of this user's requests.
   const [ofBucket, ofUser] = isOfBucket(later) ? [later, earlier] : [earlier, later];
   return mayConcern(ofBucket.statement, ofUser.policy.userArn ?? '');
 }
@@ -105,7 +112,9 @@ function changesOf(policy: ChangingPolicy): readonly Change[] {
     return { policy, statement, scope, bucket: bucketOf(scope), stage, waits: false, awaitedLimits: [], isStuck: hasFailed };
   };
   const addAllow = userArn === undefined ? 'addBucketAllow' : 'addUserAllow';
+  // A new statement that a stored one covers changes no decision, so it neither waits nor is awaited.
   const additions = uncovered(goal, stored).map((statement) => change(statement, isAllow(statement) ? addAllow : 'addDeny'));
+  // Each removal counts, even if the goal covers it: the statement that does so may have to wait.
   const removals = except(stored, goal).map((statement) => change(statement, isAllow(statement) ? 'removeAllow' : 'removeDeny'));
   return [...additions, ...removals];
 }
