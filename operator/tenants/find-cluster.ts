@@ -49,11 +49,14 @@ export function findCluster(key: string, { caches, nowMs }: Pick<PassContext, 'c
 /** Undefined while the nodes have no keys. */
 function connect({ metadata, spec, status }: OpenLakeCluster, secret: V1Secret | undefined, nowMs: () => number): Connection | undefined {
   const isItsOwn = secret?.metadata?.ownerReferences?.some(({ uid }) => uid === metadata.uid) === true;
-  const { credentials: [keys] = [], s3Tls } = (isItsOwn ? readAppliedSecrets(decodeData(secret?.data)) : undefined) ?? {};
+  if (!isItsOwn) return undefined;
+  const { credentials = [], s3Tls } = readAppliedSecrets(decodeData(secret?.data)) ?? {};
+  const [keys] = credentials;
   if (keys === undefined) return undefined;
   // Those that serve first.
   const members = (status?.members ?? []).toSorted((left, right) => Number(right.state === 'Serving') - Number(left.state === 'Serving'));
-  const [nodes, signer] = [members.map(({ address }) => address), { ...keys, region: spec.region }];
+  const nodes = members.map(({ address }) => address);
+  const signer = { ...keys, region: spec.region };
   const storage = createStorageClient({ nodes, port: spec.network.s3Port, signer, tls: adminTlsOf(s3Tls), nowMs });
   return { storage, accessKey: keys.accessKey, caBundle: s3Tls?.caBundle };
 }
@@ -94,7 +97,8 @@ export function isApplyingConfig({ metadata, status }: OpenLakeCluster): boolean
 
 /** Why the nodes may not have this remote yet. The cluster stalls if its Secret is malformed or overdue, and its buckets then do too. */
 export function explainLateRemote(cluster: OpenLakeCluster, remote: string | undefined): string | undefined {
-  const [valid, stalled] = [conditionOf(cluster.status, 'RemotesValid'), conditionOf(cluster.status, 'Stalled')];
+  const valid = conditionOf(cluster.status, 'RemotesValid');
+  const stalled = conditionOf(cluster.status, 'Stalled');
   const isWaiting = stalled?.status !== 'True' || (cluster.status?.waitingForSecret !== undefined && stalled.reason !== valid?.reason);
   const isDeclared = specOf(cluster).remotes?.some(({ name }) => name === remote) === true;
   return valid?.status === 'False' && isWaiting && isDeclared ? `the cluster waits for a Secret: ${valid.message}` : undefined;

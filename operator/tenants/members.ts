@@ -55,17 +55,22 @@ export type Outcome<Status = BucketStatus | UserStatus> = {
 const known = new WeakMap<KubernetesObject, Member>();
 
 export function readMember(kind: Member['kind'], raw: KubernetesObject): Member {
-  const found = known.get(raw);
-  if (found !== undefined) return found;
+  const member = known.get(raw) ?? parseMember(kind, raw);
+  known.set(raw, member);
+  return member;
+}
+
+function parseMember(kind: Member['kind'], raw: KubernetesObject): Member {
   const { metadata = {}, spec: written, status = {} } = raw as KubernetesObject & Pick<Member, 'spec'> & { readonly status?: object };
   const { namespace = '', name = '', uid = '', generation = 0, finalizers = [] } = metadata;
-  const [resource, finalizer] = [resources[`${kind}s`], `${GROUP}/${kind}`];
+  const resource = resources[`${kind}s`];
+  const finalizer = `${GROUP}/${kind}`;
   const about = { apiVersion: resource.apiVersion, kind: resource.kind, metadata };
   const schema = kind === 'bucket' ? BucketSchema : UserSchema;
   const split = splitUnknown(schema.properties.spec, specAsWritten(schema.properties.spec, raw), 'spec');
   const { value, problems } = check(schema, { ...about, metadata: { name }, spec: split.known });
   const { spec } = value as Bucket;
-  const member = {
+  return {
     kind,
     spec,
     status,
@@ -84,8 +89,6 @@ export function readMember(kind: Member['kind'], raw: KubernetesObject): Member 
     problems: problems.map(describeProblem).join('; '),
     unknown: split.unknown,
   } as Member;
-  known.set(raw, member);
-  return member;
 }
 
 export function keyOf(kind: Member['kind'], { namespace, name }: Pick<Member, 'namespace' | 'name'>): string {

@@ -2,7 +2,8 @@
 import { Observations } from './access/converge.ts';
 import type { NamespaceState } from './namespaces.ts';
 
-const [FIRST_BACKOFF_MS, LONGEST_BACKOFF_MS] = [200, 60_000];
+const FIRST_BACKOFF_MS = 200;
+const LONGEST_BACKOFF_MS = 60_000;
 /** Resources whose time has come, as opposed to changed ones. The limit keeps a revocation from waiting for them all. */
 const ROUTINE_PER_PASS = 100;
 
@@ -28,9 +29,11 @@ export class Memory {
   pick(keys: readonly string[], nowMs: number): ReadonlySet<string> {
     const timeOf = (key: string): number => this.schedule.get(key)?.atMs ?? Number.POSITIVE_INFINITY;
     const routine = keys.filter((key) => timeOf(key) <= nowMs).toSorted((left, right) => timeOf(left) - timeOf(right));
-    const picked = new Set([...keys.filter((key) => !this.schedule.has(key)), ...routine.slice(0, ROUTINE_PER_PASS)]);
+    const changed = keys.filter((key) => !this.schedule.has(key));
+    const picked = new Set([...changed, ...routine.slice(0, ROUTINE_PER_PASS)]);
     for (const key of picked) {
-      const backOffMs = Math.min(LONGEST_BACKOFF_MS, 2 * (this.schedule.get(key)?.backOffMs ?? 0) || FIRST_BACKOFF_MS);
+      const lastMs = this.schedule.get(key)?.backOffMs ?? 0;
+      const backOffMs = lastMs === 0 ? FIRST_BACKOFF_MS : Math.min(LONGEST_BACKOFF_MS, 2 * lastMs);
       this.schedule.set(key, { atMs: nowMs + backOffMs, backOffMs });
     }
     return picked;
@@ -42,13 +45,17 @@ export class Memory {
 
   /** A resource whose verdict is new is due, as its status may change. */
   noteVerdicts(verdicts: ReadonlyMap<string, string>, handled: ReadonlySet<string>): void {
-    for (const [key, verdict] of verdicts) if (!handled.has(key) && this.#verdicts.get(key) !== verdict) this.schedule.delete(key);
+    for (const [key, verdict] of verdicts) {
+      const isNew = this.#verdicts.get(key) !== verdict;
+      if (isNew && !handled.has(key)) this.schedule.delete(key);
+    }
     this.#verdicts = verdicts;
   }
 
   /** Zero if a resource has changed. */
   nextPassMs(keys: readonly string[]): number {
-    const times = [...keys.map((key) => this.schedule.get(key)?.atMs ?? 0), ...[...this.namespaces.values()].map((one) => one.nextCheckMs)];
-    return times.reduce((left, right) => Math.min(left, right), this.sweepAtMs);
+    const ofResources = keys.map((key) => this.schedule.get(key)?.atMs ?? 0);
+    const ofNamespaces = [...this.namespaces.values()].map(({ nextCheckMs }) => nextCheckMs);
+    return [...ofResources, ...ofNamespaces].reduce((left, right) => Math.min(left, right), this.sweepAtMs);
   }
 }

@@ -17,7 +17,8 @@ import { describeAccount, findNewAccount, identifyBinding, type KnownBinding, re
 /** A label or a RoleBinding can be missing for seconds, as during an upgrade of a chart. */
 const GRACE_MS = 60_000;
 /** How often a namespace is checked. With the grace period, its users are locked out well within five minutes. */
-const [ENABLED_MS, LACKING_MS] = [90_000, 10_000];
+const ENABLED_MS = 90_000;
+const LACKING_MS = 10_000;
 
 export type NamespaceState = {
   /** Undefined if it is enabled. It is all that the namespace may learn about the cluster. */
@@ -56,7 +57,8 @@ function mayExcludeMore(cluster: OpenLakeCluster): boolean {
 export async function checkNamespace(check: Check, context: PassContext): Promise<NamespaceState> {
   const { client, nowMs, onError } = context;
   const { cluster, namespace, previous } = check;
-  const [rule, now] = [ruleOf(cluster), nowMs()];
+  const rule = ruleOf(cluster);
+  const now = nowMs();
   if (!check.isDue && previous?.rule === rule && previous.nextCheckMs > now) return previous;
   const enabled = { isClosed: false, rule, nextCheckMs: now + ENABLED_MS };
   if (namespace === cluster.metadata.namespace) return enabled;
@@ -71,7 +73,8 @@ export async function checkNamespace(check: Check, context: PassContext): Promis
     return { ...enabled, binding: await followBinding({ namespace, name: review.bindingName, last }, context) };
   const lacksSecrets = review?.isAllowed === false;
   const newAccount = lacksSecrets && last !== undefined && (await ask(findNewAccount(last, { namespace, client })));
-  return judgeLack(check, { isAllowed, isRevoked: lacksSecrets && newAccount === false, newAccount: newAccount || undefined, last }, now);
+  const isRevoked = lacksSecrets && newAccount === false;
+  return judgeLack(check, { isAllowed, isRevoked, newAccount: newAccount || undefined, last }, now);
 }
 
 type Answers = {
@@ -98,13 +101,22 @@ function judgeLack(check: Check, { isAllowed, isRevoked, newAccount, last }: Ans
   const unknown = explainUndecided(check);
   if (causes.length === 0) return { ...(previous ?? { ...open, lack: unknown }), nextCheckMs: open.nextCheckMs };
   const message = `${causes.join(', and ')}: an administrator enables it with ${command}`;
-  const lackingSinceMs = previous === undefined ? recallLapseStart(check.members, nowMs) : (previous.lackingSinceMs ?? nowMs);
+  const lack = no(isAllowed === false ? 'NamespaceNotAllowed' : 'NamespaceNotEnabled', message);
+  const { isClosed, lackingSinceMs } = judgeLockout(check, isAllowed, nowMs);
+  return { ...open, lack, isClosed, lackingSinceMs, binding: isClosed ? undefined : last };
+}
+
+type Lockout = { readonly isClosed: boolean; readonly lackingSinceMs: number };
+
+/** Whether the users of a namespace that is known not to be enabled are locked out by now. */
+function judgeLockout(check: Check, isAllowed: Answers['isAllowed'], nowMs: number): Lockout {
+  const { cluster, previous, members } = check;
+  const lackingSinceMs = previous === undefined ? recallLapseStart(members, nowMs) : (previous.lackingSinceMs ?? nowMs);
   // A change of the cluster's spec is no lapse.
-  const isSameRule = previous === undefined ? mayHaveLostLabel(check) : previous.rule === open.rule;
+  const isSameRule = previous === undefined ? mayHaveLostLabel(check) : previous.rule === ruleOf(cluster);
   const isExcluded = isAllowed === false && !isSameRule;
   const isClosed = previous?.isClosed === true || nowMs - lackingSinceMs >= GRACE_MS || isExcluded;
-  const lack = no(isAllowed === false ? 'NamespaceNotAllowed' : 'NamespaceNotEnabled', message);
-  return { ...open, lack, isClosed, lackingSinceMs, binding: isClosed ? undefined : last };
+  return { isClosed, lackingSinceMs };
 }
 
 type Grant = { readonly namespace: string; readonly name: string | undefined; readonly last: KnownBinding | undefined };

@@ -1,6 +1,7 @@
 /** Writes the outcome of a pass to a bucket or user: its status, if that changed, and its finalizer. */
 import { AwsError } from '../../node/client/aws-client.ts';
 import { endedBy } from '../api/reasons.ts';
+import type { Condition } from '../api/status.ts';
 import { hashOf } from '../desired/hash.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { isForbidden, isRefused } from '../kube/errors.ts';
@@ -21,28 +22,52 @@ const REFUSED_MS = 30_000;
 const DEADLINE_MS = 900_000;
 
 /** Returns how long the resource can wait for its next pass. */
-export async function reportOutcome(member: Member, outcome: Outcome, { client, nowMs, record }: PassContext): Promise<number> {
-  const { about, namespace, name, generation, status: previous } = member;
-  const { ready, stalledFor: reason = ready.reason } = outcome;
-  const from = { previous: previous.conditions ?? [], generation, nowMs: nowMs() };
-  const [was, wasStalled] = [conditionOf(previous, 'Ready'), conditionOf(previous, 'Stalled')];
-  const waitedMs = was !== undefined && continuesWait(member, ready) ? from.nowMs - Date.parse(was.lastTransitionTime) : 0;
-  const isStalled = outcome.isStalled === true || waitedMs > DEADLINE_MS;
-  if (isStalled && (wasStalled?.reason !== reason || wasStalled.observedGeneration !== generation))
-    record(about, { type: 'Warning', reason, message: ready.message });
-  const stalled: Finding = isStalled ? { ...ready, reason, status: true } : no('NotStalled');
+export async function reportOutcome(member: Member, outcome: Outcome, context: PassContext): Promise<number> {
+  const { about, generation, status: previous } = member;
+  const { ready } = outcome;
+  const nowMs = context.nowMs();
+  const stalled = judgeStalled(member, outcome, nowMs);
+  if (isNewStall(member, stalled)) context.record(about, { type: 'Warning', reason: stalled.reason, message: ready.message });
+  const conditions = conditionsOf(member, { ready, stalled }, nowMs);
+  await writeStatus(member, { ...(outcome.status ?? previous), observedGeneration: generation, conditions }, context);
+  return pauseAfterMs(member, outcome);
+}
+
+function judgeStalled(member: Member, { ready, isStalled, stalledFor }: Outcome, nowMs: number): Finding {
+  const was = conditionOf(member.status, 'Ready');
+  const waitedMs = was !== undefined && continuesWait(member, ready) ? nowMs - Date.parse(was.lastTransitionTime) : 0;
+  if (isStalled === true || waitedMs > DEADLINE_MS) return { ...ready, reason: stalledFor ?? ready.reason, status: true };
+  return no('NotStalled');
+}
+
+function isNewStall({ status, generation }: Member, stalled: Finding): boolean {
+  const was = conditionOf(status, 'Stalled');
+  const isReported = was?.reason === stalled.reason && was.observedGeneration === generation;
+  return stalled.status === true && !isReported;
+}
+
+function conditionsOf(member: Member, { ready, stalled }: Readonly<Record<'ready' | 'stalled', Finding>>, nowMs: number): Condition[] {
+  const from = { previous: member.status.conditions ?? [], generation: member.generation, nowMs };
   const fromReady = startsClock(member, ready) ? { ...from, previous: [] } : from;
-  const conditions = [writeCondition('Ready', ready, fromReady), writeCondition('Stalled', stalled, from)];
-  const status = { ...(outcome.status ?? previous), observedGeneration: generation, conditions };
+  return [writeCondition('Ready', ready, fromReady), writeCondition('Stalled', stalled, from)];
+}
+
+/** Only if it has changed. */
+async function writeStatus(member: Member, status: object, { client, record }: PassContext): Promise<void> {
+  const { about, namespace, name } = member;
+  if (hashOf(withoutEmptyMaps(status)) === hashOf(member.status)) return;
   try {
-    if (hashOf(withoutEmptyMaps(status)) !== hashOf(previous))
-      await applyStatus(client, { ...about, metadata: { name, namespace }, status });
+    await applyStatus(client, { ...about, metadata: { name, namespace }, status });
   } catch (error) {
     if (isForbidden(error) || isRefused(error)) record(about, { type: 'Warning', reason: 'StatusNotWritten', message: error.message });
     throw error;
   }
-  const regularMs = !member.isDeleted && (ready.status === true || outcome.isStalled === true) ? STEADY_MS : WAITING_MS;
-  return Math.min(regularMs, outcome.requeueAfterMs ?? regularMs);
+}
+
+function pauseAfterMs({ isDeleted }: Member, { ready, isStalled, requeueAfterMs }: Outcome): number {
+  const isSteady = !isDeleted && (ready.status === true || isStalled === true);
+  const regularMs = isSteady ? STEADY_MS : WAITING_MS;
+  return Math.min(regularMs, requeueAfterMs ?? regularMs);
 }
 
 function continuesWait({ status, generation }: Member, ready: Finding): boolean {

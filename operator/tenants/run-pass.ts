@@ -3,11 +3,12 @@
  *
  * Access is planned for all resources. The other steps take only those that are due, and one that fails does not affect the others.
  */
+import type { OpenLakeCluster } from '../api/cluster.ts';
 import { isNotFound, unless } from '../kube/errors.ts';
 import { getObject } from '../kube/patch.ts';
-import { applyMembers, findObstacle, type Pass } from './apply-members.ts';
+import { applyMembers, type Finish, findObstacle, type Pass } from './apply-members.ts';
 import { findCluster } from './find-cluster.ts';
-import { type Member, managersOf, type Outcome, readMember } from './members.ts';
+import { type Member, managersOf, readMember } from './members.ts';
 import type { Memory } from './memory.ts';
 import { checkNamespace, type NamespaceState } from './namespaces.ts';
 import type { PassContext } from './pass.ts';
@@ -19,33 +20,52 @@ export async function runPass(clusterKey: string, members: readonly Member[], me
   const keys = members.map(({ key }) => key);
   const picked = memory.pick(keys, context.nowMs());
   const found = findCluster(clusterKey, context);
-  const [previous, namespaces] = [memory.namespaces, new Map<string, NamespaceState>()];
+  const isClosed = await checkNamespaces({ cluster: found.cluster, members, picked }, memory, context);
+  if (found.cluster !== undefined)
+    await recordBindings(found.cluster, memory.namespaces, context.client).catch((error: unknown) => context.onError(clusterKey, error));
+
+  const pass = { ...context, ...found, memory, clusterKey, members, managers: managersOf(members), isClosed };
+  const due = await prepareAll(picked, pass);
+  const finish = await applyMembers(due, pass);
+  const users = due.filter(({ kind }) => kind === 'user');
+  const buckets = due.filter(({ kind }) => kind === 'bucket');
+  // Users come first, as a link can take long.
+  for (const member of [...users, ...buckets]) await conclude(member, finish, pass);
+  return memory.nextPassMs(keys);
+}
+
+/** `picked`: the keys of the members that are due. */
+type Scope = { readonly cluster: OpenLakeCluster | undefined; readonly members: readonly Member[]; readonly picked: ReadonlySet<string> };
+
+/** Puts the states of the members' namespaces into `memory`. Returns the check, as users without a resource can be in further ones. */
+async function checkNamespaces({ cluster, members, picked }: Scope, memory: Memory, context: PassContext): Promise<Pass['isClosed']> {
+  const previous = memory.namespaces;
+  const states = new Map<string, NamespaceState>();
   const byNamespace = Map.groupBy(members, ({ namespace }) => namespace);
   const isClosed = async (namespace: string): Promise<boolean> => {
-    const [{ cluster }, inside] = [found, byNamespace.get(namespace) ?? []];
     if (cluster === undefined) return false;
+    const inside = byNamespace.get(namespace) ?? [];
     const isDue = inside.some(({ key }) => picked.has(key));
     const state = await checkNamespace({ cluster, namespace, previous: previous.get(namespace), members: inside, isDue }, context);
-    namespaces.set(namespace, state);
+    states.set(namespace, state);
     return state.isClosed;
   };
   for (const namespace of byNamespace.keys()) await isClosed(namespace);
-  memory.namespaces = namespaces;
-  if (found.cluster !== undefined)
-    await recordBindings(found.cluster, namespaces, context.client).catch((error: unknown) => context.onError(clusterKey, error));
+  memory.namespaces = states;
+  return isClosed;
+}
 
-  const pass = { ...context, ...found, memory, clusterKey, members, managers: managersOf(members), isClosed };
+/** A resource that cannot be prepared is concluded at once. */
+async function prepareAll(picked: ReadonlySet<string>, pass: Pass): Promise<readonly Member[]> {
   const due: Member[] = [];
-  for (const member of members.filter(({ key }) => picked.has(key)))
+  for (const member of pass.members.filter(({ key }) => picked.has(key))) {
     try {
       due.push(...(await prepare(member, pass)));
     } catch (error) {
       await conclude(member, () => Promise.reject(error), pass);
     }
-  const finish = await applyMembers(due, pass);
-  // Users come first, as a link can take long.
-  for (const kind of ['user', 'bucket']) for (const member of due) if (member.kind === kind) await conclude(member, finish, pass);
-  return memory.nextPassMs(keys);
+  }
+  return due;
 }
 
 /** The resource as it is now, since the cache may lack its last status; none if it needs no pass. Adds the finalizer first of all. */
@@ -61,11 +81,17 @@ async function prepare(member: Member, pass: Pass): Promise<readonly Member[]> {
 }
 
 /** Writes the status and schedules the resource, or ends its deletion if `finish` has no outcome. */
-async function conclude(member: Member, finish: (member: Member) => Promise<Outcome | undefined>, pass: Pass): Promise<void> {
+async function conclude(member: Member, finish: Finish, pass: Pass): Promise<void> {
   try {
     const outcome = findObstacle(member, pass) ?? (await finish(member).catch(explainFailure));
-    if (outcome === undefined) await setFinalizer(member, false, pass.client);
-    pass.memory.postpone(member.key, pass.nowMs() + (outcome ? await reportOutcome(member, outcome, pass) : Number.POSITIVE_INFINITY));
+    if (outcome === undefined) {
+      await setFinalizer(member, false, pass.client);
+      pass.memory.postpone(member.key, Number.POSITIVE_INFINITY);
+      return;
+    }
+    const concludedMs = pass.nowMs();
+    const waitMs = await reportOutcome(member, outcome, pass);
+    pass.memory.postpone(member.key, concludedMs + waitMs);
   } catch (error) {
     pass.onError(member.key, error);
   }

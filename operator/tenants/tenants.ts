@@ -60,7 +60,10 @@ export function startTenants(options: TenantOptions): Tenants {
   const informers = (['bucket', 'user'] as const).map((kind) => {
     const onChange = (change: Change<KubernetesObject>): void => {
       const [before, after] = [change.before, change.after].map((raw) => raw && readMember(kind, raw));
-      if (inputsOf(before) !== inputsOf(after)) for (const member of [before ?? [], after ?? []].flat()) add(member);
+      if (inputsOf(before) !== inputsOf(after)) {
+        if (before !== undefined) add(before);
+        if (after !== undefined) add(after);
+      }
       if (before?.kind === 'bucket' && after === undefined && isWorking) retain(before, options);
     };
     const resource = resources[`${kind}s`];
@@ -69,7 +72,10 @@ export function startTenants(options: TenantOptions): Tenants {
   });
   const all = (): readonly Member[] => informers.flatMap(({ list }) => list());
   const allUsers = (): readonly User[] => all().filter((member) => member.kind === 'user');
-  const addClusters = (): void => new Set([...all().map(({ clusterKey }) => clusterKey), ...caches.keys()]).forEach(addCluster);
+  const addClusters = (): void => {
+    const referenced = all().map(({ clusterKey }) => clusterKey);
+    for (const key of new Set([...referenced, ...caches.keys()])) addCluster(key);
+  };
   for (const { complete } of informers) void complete.then(addClusters);
 
   const work = async (clusterKey: string): Promise<WorkResult> => {
@@ -96,7 +102,8 @@ export function startTenants(options: TenantOptions): Tenants {
   const queue = createQueue({ work, workers: WORKERS, firstRetryMs: 100, longestRetryMs: 60_000 });
 
   const noteSecret: Tenants['noteSecret'] = ({ namespace, name }) => {
-    for (const user of allUsers()) if (user.namespace === namespace && secretOf(user).name === name) add(user);
+    const owners = allUsers().filter((user) => user.namespace === namespace && secretOf(user).name === name);
+    for (const user of owners) add(user);
   };
   const isPolled = ({ namespace, clusterKey, status }: User): boolean => {
     const found = memories.get(clusterKey)?.namespaces.get(namespace);
@@ -149,10 +156,12 @@ async function isOfAnotherOperator(clusterKey: string, { client, caches }: Tenan
 function retain(bucket: Bucket, options: TenantOptions): void {
   const { cluster, connection } = findCluster(bucket.clusterKey, options);
   if (connection !== undefined) releaseManaged(connection.storage, bucket).catch((error: unknown) => options.onError(bucket.key, error));
-  if (cluster !== undefined) for (const event of retentionWarnings(bucket)) options.record(bucket.about, event);
+  if (cluster === undefined) return;
+  for (const event of retentionWarnings(bucket)) options.record(bucket.about, event);
 }
 
 function stateOf({ resource: { kind }, namespace, status }: Member): TenantState {
-  const [ready, stalled] = [conditionOf(status, 'Ready'), conditionOf(status, 'Stalled')];
+  const ready = conditionOf(status, 'Ready');
+  const stalled = conditionOf(status, 'Stalled');
   return { kind, namespace, reason: ready?.reason ?? 'Unknown', stalledFor: stalled?.status === 'True' ? stalled.reason : undefined };
 }

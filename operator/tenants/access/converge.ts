@@ -155,9 +155,7 @@ async function applyOrRefuse(storage: StorageClient, step: Step, { seen, done }:
   try {
     await applyStep(storage, step);
     done.push(step);
-    // A policy that named an earlier user of this name reads differently since they were deleted, and does not apply to the new one.
-    if (step.kind === 'createUser')
-      for (const [name, { policy }] of seen.buckets) if (policy.includes(step.name)) seen.buckets.delete(name);
+    if (step.kind === 'createUser') forgetBucketsNaming(seen, step.name);
   } catch (error) {
     if (!isRefusal(error) || !('document' in step)) throw error;
     // The empty document stands for the deletion of any of the user's policies.
@@ -165,6 +163,13 @@ async function applyOrRefuse(storage: StorageClient, step: Step, { seen, done }:
     const refusals = seen.refusals.get(step.holder) ?? new Map<string, AwsError>();
     refusals.set(step.document, error);
     seen.refusals.set(step.holder, refusals);
+  }
+}
+
+/** A policy that named an earlier user of this name reads differently since they were deleted, and does not apply to the new one. */
+function forgetBucketsNaming({ buckets }: Observations, userName: string): void {
+  for (const [name, { policy }] of buckets) {
+    if (policy.includes(userName)) buckets.delete(name);
   }
 }
 

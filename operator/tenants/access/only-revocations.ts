@@ -34,7 +34,8 @@ function forPrincipalOf(other: JsonStatement, statement: JsonStatement): JsonSta
 }
 
 function sharedBy(stored: JsonStatement, wanted: JsonStatement): Statements {
-  const [before, after] = [forPrincipalOf(wanted, stored), forPrincipalOf(stored, wanted)];
+  const before = forPrincipalOf(wanted, stored);
+  const after = forPrincipalOf(stored, wanted);
   const { Principal } = before;
   if (Principal === undefined || JSON.stringify(Principal) !== JSON.stringify(after['Principal'])) return [];
   return intersect(before, after).map((shared) => ({ ...shared, Principal }));

@@ -15,8 +15,10 @@ export async function readIdentities(storage: StorageClient, accessKey: string):
   const roles = new Map<string, Pick<StoredUser, 'rateLimits'>>();
   const principals = new Set([accessKey]);
   for (const entity of await listMembers(storage.iam, 'GetAccountAuthorizationDetails', filter)) {
-    const [name, arn = ''] = [entity.text('UserName'), entity.text('Arn')];
-    principals.add(arn).add(entity.text('UserId') ?? entity.text('RoleId') ?? '');
+    const name = entity.text('UserName');
+    const arn = entity.text('Arn') ?? '';
+    principals.add(arn);
+    principals.add(entity.text('UserId') ?? entity.text('RoleId') ?? '');
     if (name === undefined) roles.set(entity.text('RoleName') ?? '', { rateLimits: principalLimitsIn(entity) });
     else users.set(name, readUser(entity, arn));
   }

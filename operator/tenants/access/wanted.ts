@@ -20,48 +20,61 @@ type Circumstances = ClusterPass & {
   readonly isClaimed: (member: Member) => boolean;
 };
 
-export function wantedAccess({ members, cluster, namespaces, managers, isClaimed, nowMs }: Circumstances): Wanted {
-  const lacks = ({ namespace }: Member): boolean => namespaces.get(namespace)?.lack !== undefined;
-  const wantedBucket = (bucket: Bucket): WantedBucket => {
-    const { storedName, namespace, spec, isDeleted, problems } = bucket;
-    const isLeft = isDeleted || (spec.policy === undefined && spec.omittedSettings !== 'Remove');
-    const onlyRevokes = isOutdated(namespaces.get(namespace));
-    return {
-      name: storedName,
-      namespace,
-      policy: isLeft ? undefined : policyText(spec.policy),
-      isOmitted: isDeleted || spec.policy === undefined,
-      isPaused: (lacks(bucket) && !onlyRevokes) || (!isLeft && (problems !== '' || !isClaimed(bucket))),
-      onlyRevokes,
-      deniesComplianceLock: deniesComplianceLock(cluster, namespace),
-    };
+export function wantedAccess(from: Circumstances): Wanted {
+  const { members, cluster, managers } = from;
+  const users = members.filter((member) => member.kind === 'user').map((user) => wantedUser(user, from));
+  const buckets = [...new Set(managers.values())].map((bucket) => wantedBucket(bucket, from));
+  return { home: cluster.metadata.namespace, buckets, users };
+}
+
+function wantedBucket(bucket: Bucket, { cluster, namespaces, isClaimed }: Circumstances): WantedBucket {
+  const { storedName, namespace, spec, isDeleted, problems } = bucket;
+  const state = namespaces.get(namespace);
+  const isLeft = isDeleted || (spec.policy === undefined && spec.omittedSettings !== 'Remove');
+  const onlyRevokes = isOutdated(state);
+  const isNotEnabled = state?.lack !== undefined && !onlyRevokes;
+  const cannotBeApplied = problems !== '' || !isClaimed(bucket);
+  return {
+    name: storedName,
+    namespace,
+    policy: isLeft ? undefined : policyText(spec.policy),
+    isOmitted: isDeleted || spec.policy === undefined,
+    isPaused: isNotEnabled || (!isLeft && cannotBeApplied),
+    onlyRevokes,
+    deniesComplianceLock: deniesComplianceLock(cluster, namespace),
   };
-  const standingOf = (user: User): WantedUser['standing'] => {
-    if (user.isDeleted) return 'deleted';
-    if (namespaces.get(user.namespace)?.isClosed === true) return 'closed';
-    if (user.problems !== '') return 'unknown';
-    return lacks(user) || !isClaimed(user) ? 'paused' : 'active';
+}
+
+function wantedUser(user: User, from: Circumstances): WantedUser {
+  const { storedName, namespace, spec, status, problems } = user;
+  const { buckets = [], policies = [] } = problems === '' ? spec : {};
+  const isGraceOver = Date.parse(status.oldKey?.until ?? '') <= from.nowMs();
+  return {
+    name: storedName,
+    namespace,
+    standing: standingOf(user, from),
+    buckets: grantsOf(user, buckets, from),
+    policies: policies.map(policyText),
+    expiredKey: isGraceOver ? status.oldKey?.accessKeyId : undefined,
   };
-  const wantedUser = (user: User): WantedUser => {
-    const { storedName, namespace, spec, status, problems, unknown = [] } = user;
-    const { buckets = [], policies = [] } = problems === '' ? spec : {};
-    return {
-      name: storedName,
-      namespace,
-      standing: standingOf(user),
-      // A bucket that is being deleted counts, as it may wait for users to empty it.
-      buckets: buckets.flatMap(({ name, access }, index) => {
-        // Its unknown field may be meant to narrow the grant.
-        if (within(unknown, `spec.buckets[${index}]`).length > 0) return [];
-        const bucket = managers.get(keyOf('bucket', { namespace, name }));
-        return bucket === undefined ? [] : [{ name: bucket.storedName, access }];
-      }),
-      policies: policies.map(policyText),
-      expiredKey: Date.parse(status.oldKey?.until ?? '') <= nowMs() ? status.oldKey?.accessKeyId : undefined,
-    };
-  };
-  const users = members.filter((member) => member.kind === 'user').map(wantedUser);
-  return { home: cluster.metadata.namespace, buckets: [...new Set(managers.values())].map(wantedBucket), users };
+}
+
+function standingOf(user: User, { namespaces, isClaimed }: Circumstances): WantedUser['standing'] {
+  const state = namespaces.get(user.namespace);
+  if (user.isDeleted) return 'deleted';
+  if (state?.isClosed === true) return 'closed';
+  if (user.problems !== '') return 'unknown';
+  return state?.lack !== undefined || !isClaimed(user) ? 'paused' : 'active';
+}
+
+/** The entries of `spec.buckets` with the names of the buckets. One that is being deleted counts, as it may wait for users to empty it. */
+function grantsOf({ namespace, unknown = [] }: User, entries: WantedUser['buckets'], { managers }: Circumstances): WantedUser['buckets'] {
+  return entries.flatMap(({ name, access }, index) => {
+    // Its unknown field may be meant to narrow the grant.
+    if (within(unknown, `spec.buckets[${index}]`).length > 0) return [];
+    const bucket = managers.get(keyOf('bucket', { namespace, name }));
+    return bucket === undefined ? [] : [{ name: bucket.storedName, access }];
+  });
 }
 
 /**
@@ -70,23 +83,32 @@ export function wantedAccess({ members, cluster, namespaces, managers, isClaimed
  * They are locked out, not deleted. After drives were adopted, all users lack a resource for a while, and policies that name them must keep
  * working.
  */
-export async function findOrphans({ users }: Identities, from: ClusterPass): Promise<readonly WantedUser[]> {
-  const known = new Set(from.members.filter(({ kind }) => kind === 'user').map(({ storedName }) => storedName));
-  const suspects = [...users].flatMap(([name, { namespace = '', keys, policies }]) => {
-    const isOut = policies.has(LOCKOUT_POLICY) && !keys.some(({ isActive }) => isActive);
-    // An administrator may give any user the tag, for conditions in policies.
-    return known.has(name) || isOut || !isNameOfResource({ namespace, name }) ? [] : [{ name, namespace, buckets: [], policies: [] }];
-  });
+export async function findOrphans(identities: Identities, from: ClusterPass): Promise<readonly WantedUser[]> {
+  const byNamespace = Map.groupBy(findSuspects(identities, from), ({ namespace }) => namespace);
   const found: WantedUser[] = [];
-  for (const [namespace, inside] of Map.groupBy(suspects, (user) => user.namespace)) {
-    // The cache may lag, or lack the namespace, so the API server decides.
-    const listed = await listObjects(from.client, resources.users, { namespace }).catch((error: unknown) => from.onError(namespace, error));
-    // If it does not answer, nobody is taken for an orphan.
-    const present = new Set(listed === undefined ? inside.map(({ name }) => name) : storedNamesOf(listed, from.clusterKey));
-    const standing = present.size > 0 && (await from.isClosed(namespace)) ? 'closed' : 'unknown';
-    found.push(...inside.map((user) => ({ ...user, standing: present.has(user.name) ? standing : 'orphan' }) as const));
-  }
+  for (const [namespace, suspects] of byNamespace) found.push(...(await judgeSuspects(namespace, suspects, from)));
   return found;
+}
+
+type Suspect = Omit<WantedUser, 'standing'>;
+
+function findSuspects({ users }: Identities, { members }: ClusterPass): readonly Suspect[] {
+  const known = new Set(members.filter(({ kind }) => kind === 'user').map(({ storedName }) => storedName));
+  return [...users].flatMap(([name, { namespace = '', keys, policies }]) => {
+    const isOut = policies.has(LOCKOUT_POLICY) && !keys.some(({ isActive }) => isActive);
+    if (known.has(name) || isOut) return [];
+    // An administrator may give any user the tag, for conditions in policies.
+    return isNameOfResource({ namespace, name }) ? [{ name, namespace, buckets: [], policies: [] }] : [];
+  });
+}
+
+async function judgeSuspects(namespace: string, suspects: readonly Suspect[], from: ClusterPass): Promise<readonly WantedUser[]> {
+  // The cache may lag, or lack the namespace, so the API server decides.
+  const listed = await listObjects(from.client, resources.users, { namespace }).catch((error: unknown) => from.onError(namespace, error));
+  // If it does not answer, nobody is taken for an orphan.
+  const present = new Set(listed === undefined ? suspects.map(({ name }) => name) : storedNamesOf(listed, from.clusterKey));
+  const standing = present.size > 0 && (await from.isClosed(namespace)) ? 'closed' : 'unknown';
+  return suspects.map((user) => ({ ...user, standing: present.has(user.name) ? standing : 'orphan' }));
 }
 
 /** Those of the OpenLakeUsers that belong to the cluster and are not being deleted. */

@@ -31,7 +31,8 @@ export type SettingResult = {
 
 /** A setting with an unknown field stays as it is, except that lifecycle rules are written without those that have one. */
 export async function applySetting(pass: BucketPass, setting: WantedSetting): Promise<SettingResult> {
-  const [{ field }, { unknown = [], status }] = [setting, pass.bucket];
+  const { field } = setting;
+  const { unknown = [], status } = pass.bucket;
   const problem = describeUnknown(within(unknown, `spec.${field}`));
   if (problem === undefined) return await writeSetting(pass, setting);
   if (field !== 'lifecycle') return { field, state: 'refused', mark: status.settings?.[field], message: problem };
@@ -42,28 +43,36 @@ export async function applySetting(pass: BucketPass, setting: WantedSetting): Pr
 
 async function writeSetting(pass: BucketPass, setting: WantedSetting): Promise<SettingResult> {
   const { field, parameter, document } = setting;
-  const [storage, mark] = [clientOf(pass), pass.bucket.status.settings?.[field]];
+  const storage = clientOf(pass);
+  const mark = pass.bucket.status.settings?.[field];
   const listed = field === 'rateLimit' ? whyListed(pass.cluster, pass.name) : undefined;
   if (listed !== undefined) return { field, state: 'restricted', mark, message: listed };
   try {
     const found = await readSetting(storage, pass.name, parameter);
     if (isMarkOf(mark, document, found)) return { field, state: 'applied', mark: markOf(document, found) };
     const denied = field === 'objectLock' ? complianceProblem(pass, found) : undefined;
-    const message = denied ?? (await whyHeld(pass, setting, found));
-    if (message !== undefined) return { field, state: denied === undefined ? 'held' : 'refused', mark, message };
-    if (document !== '' || found !== '') {
-      const written = storage.s3({ method: document === '' ? 'DELETE' : 'PUT', path: `/${pass.name}`, query: parameter, body: document });
-      const removesForeign = isEmpty(field, document) && !isEmpty(field, found) && !wasApplied(mark, found);
-      // A request that failed otherwise may have taken effect.
-      if (removesForeign && !(await written.then(() => false, isRefusal))) pass.record(removalWarning(field));
-      await written;
-    }
+    if (denied !== undefined) return { field, state: 'refused', mark, message: denied };
+    const held = await whyHeld(pass, setting, found);
+    if (held !== undefined) return { field, state: 'held', mark, message: held };
+    if (document !== '' || found !== '') await replaceSetting(pass, setting, found);
     return noteWritten(pass, setting, await readSetting(storage, pass.name, parameter));
   } catch (error) {
     if (!isRefusal(error)) throw error;
     if (field === 'rateLimit' && lacksRateLimits(error)) return { field, state: 'held', mark, message: NO_RATE_LIMIT_SUPPORT };
     return { field, state: hasReason(error, 'SetByAdministrator') ? 'restricted' : 'refused', mark, message: error.message };
   }
+}
+
+/** Warns if that removes a setting which the resource never applied. `found` is the stored document. */
+async function replaceSetting(pass: BucketPass, { field, parameter, document }: WantedSetting, found: string): Promise<void> {
+  const mark = pass.bucket.status.settings?.[field];
+  const removesForeign = isEmpty(field, document) && !isEmpty(field, found) && !wasApplied(mark, found);
+  const method = document === '' ? 'DELETE' : 'PUT';
+  const written = clientOf(pass).s3({ method, path: `/${pass.name}`, query: parameter, body: document });
+  // A request that failed otherwise may have taken effect.
+  const isRefused = await written.then(() => false, isRefusal);
+  if (removesForeign && !isRefused) pass.record(removalWarning(field));
+  await written;
 }
 
 /** A write that leaves the mark as it was has ended a drift. */

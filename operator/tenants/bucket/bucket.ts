@@ -36,7 +36,8 @@ export async function beginBucket(pass: BucketPass): Promise<BegunBucket> {
   const results = new Map<string, SettingResult>();
   // A rejected setting does not prevent the others from being written.
   const write = async (isMeant: (field: string) => boolean): Promise<void> => {
-    for (const setting of wanted) if (isMeant(setting.field)) results.set(setting.field, await applySetting(pass, setting));
+    const meant = wanted.filter(({ field }) => isMeant(field));
+    for (const setting of meant) results.set(setting.field, await applySetting(pass, setting));
   };
   // An unlink comes first, as the link may exclude versioning. A new link comes last, so that nothing is fetched before encryption is on.
   const unlinked = bucket.spec.remote === undefined ? await applyLink(pass, false) : undefined;
@@ -58,8 +59,10 @@ const hasWritten = ({ done }: Converged, name: string): boolean => done.some(({ 
 
 /** What the access plan has done with the policy. Throws if it is neither in effect nor rejected. */
 function plannedPolicy(pass: BucketPass, converged: Converged, wanted: readonly WantedSetting[]): readonly SettingResult[] {
-  const [{ plan, stored }, isWritten] = [converged, hasWritten(converged, pass.name)];
-  const [goal, found] = [plan.buckets.get(pass.name), stored.buckets.get(pass.name)?.policy];
+  const { plan, stored } = converged;
+  const isWritten = hasWritten(converged, pass.name);
+  const goal = plan.buckets.get(pass.name);
+  const found = stored.buckets.get(pass.name)?.policy;
   if (goal === undefined || (goal.document !== found && goal.problem === undefined)) {
     const message = "spec.policy waits for a change of a user's policies";
     throw stored.failures.get(`bucket/${pass.name}`) ?? new AwsError({ status: 503, code: 'ServiceUnavailable', message });
@@ -83,8 +86,8 @@ async function finishBucket(
   { results: all, expected }: Progress,
   unlinked?: LinkOutcome,
 ): Promise<Outcome<BucketStatus>> {
-  const { bucket, name, cluster } = pass;
-  const { settings = {}, pendingPrincipals = [] } = bucket.status;
+  const { bucket } = pass;
+  const { settings = {} } = bucket.status;
   // A namespace omits a setting in order to leave it to an administrator.
   const enforced = all.filter(({ field, state }) => state === 'restricted' && !(field in bucket.spec)).map(({ field }) => field);
   const results = all.filter(({ field }) => !enforced.includes(field));
@@ -95,14 +98,26 @@ async function finishBucket(
   const link = unlinked ?? (await applyLink(pass, hasUnwantedRules));
   const managed = all.filter(({ state }) => state === 'applied' || state === 'restricted').map(({ field }) => field);
   await recordManaged(pass, link.isEnforced === true ? [...managed, 'remote'] : managed);
+  warnOfNewPending(pass, expected);
+  return outcomeOf(pass, { results, expected, enforced, retained, link });
+}
 
-  const pending = expected.slice(0, MAX_PENDING_PRINCIPALS);
-  const added = pending.filter((arn) => !pendingPrincipals.includes(arn));
-  // A misspelled name lifts a Deny or ends an Allow, and leaves the bucket ready.
+const pendingOf = (expected: readonly string[]): string[] => expected.slice(0, MAX_PENDING_PRINCIPALS);
+
+/** A misspelled name lifts a Deny or ends an Allow, and leaves the bucket ready. */
+function warnOfNewPending({ bucket, record }: BucketPass, expected: readonly string[]): void {
+  const { pendingPrincipals = [] } = bucket.status;
+  const added = pendingOf(expected).filter((arn) => !pendingPrincipals.includes(arn));
+  if (added.length === 0) return;
   const message = `spec.policy names users who do not exist: ${added.join(', ')}. Create them, or correct the names`;
-  if (added.length > 0) pass.record({ type: 'Warning', reason: 'PrincipalNotFound', message });
-  const marks = [...retained.map((field) => ({ field, mark: settings[field] })), ...results];
-  const ready = readiness(name, { results, expected, enforced, retained, link });
+  record({ type: 'Warning', reason: 'PrincipalNotFound', message });
+}
+
+function outcomeOf({ bucket, name, cluster }: BucketPass, shortfalls: Shortfalls): Outcome<BucketStatus> {
+  const { results, expected, retained, link } = shortfalls;
+  const pending = pendingOf(expected);
+  const marks = [...retained.map((field) => ({ field, mark: bucket.status.settings?.[field] })), ...results];
+  const ready = readiness(name, shortfalls);
   // Nodes refuse a link until they have loaded its remote, which the same commit may have added.
   const isLinkStalled = link.isStalled === true && !(cluster !== undefined && isApplyingConfig(cluster));
   return {
@@ -126,8 +141,9 @@ function readiness(name: string, { results, enforced, retained, expected, link: 
   const unapplied = results.filter(({ state }) => state !== 'applied').map(({ field, message }) => `spec.${field}: ${message}`);
   const pending = expected.length === 0 ? [] : [`spec.policy names users who do not exist yet: ${expected.join(', ')}`];
   const message = [...unapplied, ...(waitsFor ? [waitsFor.message] : []), ...describeRetained(retained), ...pending].join('; ');
-  const reason = results.some(isRefused) ? 'SettingRefused' : (waitsFor?.reason ?? (unapplied.length > 0 ? 'SettingHeld' : undefined));
-  if (reason !== undefined) return no(reason, message);
+  if (results.some(isRefused)) return no('SettingRefused', message);
+  if (waitsFor !== undefined) return no(waitsFor.reason, message);
+  if (unapplied.length > 0) return no('SettingHeld', message);
   // All that the spec says is applied, and programs wait for that.
   if (retained.length > 0) return yes('InForce', message);
   const exceptions = enforced.length === 0 ? '' : `, apart from an administrator's ${enforced.join(', ')}`;

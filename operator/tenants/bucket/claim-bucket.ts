@@ -22,8 +22,11 @@ import { cacheLimits } from './wanted-settings.ts';
 
 const ADVICE = 'set spec.bucketName to another name in a new resource';
 
-/** Undefined if the bucket does not exist. `namespace` is undefined for one that was not created by a resource. */
-export async function findOwner(storage: StorageClient, name: string): Promise<{ readonly namespace: string | undefined } | undefined> {
+/** `namespace` is undefined for a bucket that was not created by a resource. */
+type Owner = { readonly namespace: string | undefined };
+
+/** Undefined if the bucket does not exist. */
+export async function findOwner(storage: StorageClient, name: string): Promise<Owner | undefined> {
   const document = await unless([hasCode('NoSuchBucket')], readSetting(storage, name, 'namespace'));
   return document === undefined ? undefined : { namespace: parseResponse(document).texts('Name')[0] };
 }
@@ -33,29 +36,48 @@ export async function claimBucket(pass: BucketPass): Promise<Finding | undefined
   const { bucket, name, storage, isHome, rival } = pass;
   if (rival !== undefined) return no('NameTaken', `bucket ${name} is already managed by OpenLakeBucket ${rival}`);
   const owner = await findOwner(storage, name);
-  const exists = (how: string): Finding => no('NameTaken', `bucket ${name} already exists and ${how}`);
+  if (owner === undefined) return checkCreation(pass) ?? (await createOwnBucket(pass));
+  if (owner.namespace === bucket.namespace) return await checkKind(pass, owner);
+  if (owner.namespace !== undefined) return notOwned(pass);
+  if (isHome) return await adoptBucket(pass);
   // A bucket without an owner may come from an interrupted attempt. Nodes finish that, and refuse any other.
-  if (owner === undefined || (owner.namespace === undefined && !isHome)) {
-    const obstacle = checkCreation(pass);
-    if (obstacle === undefined) {
-      await revokeBucket(storage, { name, namespace: bucket.namespace });
-      if (await createBucket(pass)) {
-        pass.record({ type: 'Normal', reason: 'BucketCreated', message: `created the bucket ${name}` });
-        return undefined;
-      }
-    } else if (owner === undefined) return obstacle;
-  } else if (owner.namespace === bucket.namespace || (owner.namespace === undefined && isHome)) {
-    const [isCache, wantsCache] = [await isCacheBucket(pass), bucket.spec.cache !== undefined];
-    // A denied read must not let a cache pass for durable. Creating a bucket of the namespace again compares the kinds too.
-    if (isCache === undefined && !wantsCache && !(owner.namespace !== undefined && (await createBucket(pass))))
-      return exists(`may be a cache bucket, which its policy hides: allow s3:GetBucketCacheConfiguration, or ${ADVICE}`);
-    if (isCache === !wantsCache) return exists(`is ${isCache ? 'a' : 'not a'} cache bucket, which cannot be changed: ${ADVICE}`);
-    if (owner.namespace === undefined) await writeOwner(pass, { Create: false });
-    return undefined;
-  }
-  const command = `openlake bucket ${name} --namespace ${bucket.namespace}`;
-  return exists(`does not belong to the namespace ${bucket.namespace}: ${ADVICE}, or ask an administrator to run '${command}'`);
+  return checkCreation(pass) === undefined ? await createOwnBucket(pass) : notOwned(pass);
 }
+
+async function createOwnBucket(pass: BucketPass): Promise<Finding | undefined> {
+  const { bucket, name, storage } = pass;
+  await revokeBucket(storage, { name, namespace: bucket.namespace });
+  const isCreated = await createBucket(pass);
+  if (!isCreated) return notOwned(pass);
+  pass.record({ type: 'Normal', reason: 'BucketCreated', message: `created the bucket ${name}` });
+  return undefined;
+}
+
+async function adoptBucket(pass: BucketPass): Promise<Finding | undefined> {
+  const mismatch = await checkKind(pass, { namespace: undefined });
+  if (mismatch === undefined) await writeOwner(pass, { Create: false });
+  return mismatch;
+}
+
+/** Returns why the existing bucket is not, or may not be, of the spec's kind: a cache or durable. */
+async function checkKind(pass: BucketPass, owner: Owner): Promise<Finding | undefined> {
+  const isCache = await isCacheBucket(pass);
+  const wantsCache = pass.bucket.spec.cache !== undefined;
+  if (isCache === !wantsCache) return nameTaken(pass, `is ${isCache ? 'a' : 'not a'} cache bucket, which cannot be changed: ${ADVICE}`);
+  if (isCache !== undefined || wantsCache) return undefined;
+  // A denied read must not let a cache pass for durable. Creating a bucket of the namespace again compares the kinds too.
+  const isDurable = owner.namespace !== undefined && (await createBucket(pass));
+  if (isDurable) return undefined;
+  return nameTaken(pass, `may be a cache bucket, which its policy hides: allow s3:GetBucketCacheConfiguration, or ${ADVICE}`);
+}
+
+function notOwned(pass: BucketPass): Finding {
+  const { namespace } = pass.bucket;
+  const command = `openlake bucket ${pass.name} --namespace ${namespace}`;
+  return nameTaken(pass, `does not belong to the namespace ${namespace}: ${ADVICE}, or ask an administrator to run '${command}'`);
+}
+
+const nameTaken = ({ name }: BucketPass, how: string): Finding => no('NameTaken', `bucket ${name} already exists and ${how}`);
 
 /** Returns why the resource cannot create its bucket, if so. */
 function checkCreation({ bucket, name, isHome, cluster }: BucketPass): Finding | undefined {

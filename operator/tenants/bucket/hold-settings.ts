@@ -27,7 +27,8 @@ export async function whyHeld(pass: BucketPass, { field, document }: WantedSetti
     const declared = spec.remote === undefined || linkProblems(pass.bucket) !== '' ? undefined : linkOf(spec.remote);
     const wanted = declared && targetOf(declared) === targetOf(link) ? declared : undefined;
     // Nodes check a change to WriteBack against the installed rules.
-    if (!(expires ? deletesMore : evictsMore)(link, wanted)) return undefined;
+    const doesHarm = expires ? deletesMore(link, wanted) : evictsMore(link, wanted);
+    if (!doesHarm) return undefined;
     return `held back until the bucket's ${link.mode} link matches spec.remote, because ${effect} at ${targetOf(link)}`;
   } catch (error) {
     if (!(error instanceof AwsError || error instanceof NoAnswer)) throw error;

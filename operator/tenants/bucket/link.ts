@@ -67,25 +67,32 @@ export async function applyLink(pass: BucketPass, hasUnwantedRules: boolean): Pr
   if (spec.remote === undefined && status.remote === undefined && !removesAny) return {};
   let known = status.remote;
   try {
-    let found = await readLink(sender(pass), name);
+    const found = await readLink(sender(pass), name);
     const wanted = spec.remote === undefined || problems !== '' ? undefined : wantedLink(spec.remote, found);
     // A link that the resource never applied enters the status only once its unlink has begun, or it would pass for the resource's.
-    const isManaged = [status.remote?.target, wanted && targetOf(wanted)].includes(found && targetOf(found.link));
-    known = found && isManaged ? describeLink(found, pass) : undefined;
+    const ownTargets = [status.remote?.target, wanted && targetOf(wanted)];
+    const isManaged = found !== undefined && ownTargets.includes(targetOf(found.link));
+    known = isManaged ? describeLink(found, pass) : undefined;
     if (problems !== '') return { status: known, waitsFor: no('SettingRefused', problems), isStalled: true };
     if (wanted === undefined) return await unlinkUnlessKept(found && removesAny ? describeLink(found, pass) : known, pass);
     // Linking again cancels an unlink that has begun.
     if (found !== undefined && isInEffect(wanted, found) && found.status.state !== 'Unlinking') return outcomeOf(found, pass);
     const refusal = findConflict(pass, { wanted, stored: found?.link, hasUnwantedRules });
     if (refusal !== undefined) return { status: known, waitsFor: refusal, isStalled: true, requeueAfterMs: REFUSED_MS };
-    await sender(pass)(putLinkRequest(name, optionsOf(wanted)));
-    found = await readLink(sender(pass), name);
-    if (found === undefined) throw new AwsError({ status: 501, code: 'NotImplemented', message: 'the request had no effect' });
-    pass.record({ type: 'Normal', reason: 'BucketLinked', message: `linked the bucket ${name} to ${targetOf(wanted)} as ${wanted.mode}` });
-    return outcomeOf(found, pass);
+    return outcomeOf(await writeLink(pass, wanted), pass);
   } catch (error) {
     return explainFailure(error, known, pass);
   }
+}
+
+/** Returns the link as nodes report it afterwards. */
+async function writeLink(pass: BucketPass, wanted: Link): Promise<LinkedBucket> {
+  const { name } = pass;
+  await sender(pass)(putLinkRequest(name, optionsOf(wanted)));
+  const found = await readLink(sender(pass), name);
+  if (found === undefined) throw new AwsError({ status: 501, code: 'NotImplemented', message: 'the request had no effect' });
+  pass.record({ type: 'Normal', reason: 'BucketLinked', message: `linked the bucket ${name} to ${targetOf(wanted)} as ${wanted.mode}` });
+  return found;
 }
 
 /** What is wrong with `spec.remote`; empty if nothing is. */
@@ -156,8 +163,9 @@ async function unlinkUnlessKept(status: LinkStatus | undefined, pass: BucketPass
   if (status === undefined || isKept) return {};
   const what = `the bucket ${pass.name} from ${status.target}`;
   const unlinked = step(pass, { operation: 'unlink' });
-  if (status.target !== pass.bucket.status.remote?.target && !(await unlinked.then(() => false, isRefusal)))
-    pass.record(removalWarning('remote', `link to ${status.target}`));
+  const isForeign = status.target !== pass.bucket.status.remote?.target;
+  const isRefused = await unlinked.then(() => false, isRefusal);
+  if (isForeign && !isRefused) pass.record(removalWarning('remote', `link to ${status.target}`));
   if (!(await unlinked)) return { status, waitsFor: no('Unlinking', `unlinking ${what}`) };
   pass.record({ type: 'Normal', reason: 'BucketUnlinked', message: `unlinked ${what}` });
   return {};

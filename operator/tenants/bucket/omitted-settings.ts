@@ -36,13 +36,20 @@ export async function findRetained(pass: BucketPass): Promise<readonly string[]>
   for (const [field, parameter] of Object.entries(PARAMETERS)) {
     if (declared.includes(field) || !suspects.includes(field)) continue;
     const found = await readIfAllowed(pass, parameter);
-    // A bucket without an ETag setting reports the default one.
-    const isSet = (text: string): boolean => (field === 'versioning' ? text.includes('<Status>') : !isMarkOf(marks[field], '', text));
-    // An administrator's limit has replaced the resource's.
-    if (field === 'rateLimit' && found !== undefined && !wasApplied(marks[field], found)) continue;
-    if (found === undefined ? field in marks : found !== '' && isSet(found)) retained.push(field);
+    // If a policy hides the setting, only the status can tell.
+    const isRetained = found === undefined ? field in marks : isStillSet(field, { found, mark: marks[field] });
+    if (isRetained) retained.push(field);
   }
   return retained;
+}
+
+function isStillSet(field: string, { found, mark }: { readonly found: string; readonly mark: string | undefined }): boolean {
+  if (found === '') return false;
+  if (field === 'versioning') return found.includes('<Status>');
+  // An administrator's limit has replaced the resource's.
+  if (field === 'rateLimit' && !wasApplied(mark, found)) return false;
+  // A bucket without an ETag setting reports the default one.
+  return !isMarkOf(mark, '', found);
 }
 
 export function describeRetained(fields: readonly string[]): readonly string[] {

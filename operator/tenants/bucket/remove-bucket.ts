@@ -1,6 +1,6 @@
 /** Deletes the bucket of a resource with `deletionPolicy: Delete`, once it is unlinked and empty. */
 import { AwsError } from '../../../node/client/aws-client.ts';
-import { readLink } from '../../../node/client/link-requests.ts';
+import { type LinkedBucket, readLink } from '../../../node/client/link-requests.ts';
 import { imports, targetOf, uploads } from '../../../node/text/link-options.ts';
 import { unless } from '../../kube/errors.ts';
 import { no } from '../../plan/conditions.ts';
@@ -51,24 +51,36 @@ async function releaseLink(pass: BucketPass): Promise<Outcome | undefined> {
     isStalled,
   });
   if (targetOf(link) !== bucket.status.remote?.target) return waits(`Ask an administrator to run 'openlake remote unlink ${name}'`, true);
-  const orForce = `or, to give up such objects, have the root user run 'openlake remote unlink ${name} --force'`;
-  const risk = 'bucket may have the only copies of some objects';
-  const repair = `Upload them with 'openlake remote verify ${name} --repair', which names the remedy for any that remain`;
-  if (uploads(link) && (status.state === 'Diverged' || status.differenceCount > 0))
-    return waits(`The remote differs, so the ${risk}. ${repair}, ${orForce}`, true);
-  const isPending = status.pendingObjects + status.pendingDeletes > 0;
+  const loss = explainPossibleLoss(name, found);
+  if (loss !== undefined) return waits(loss.why, loss.isStalled);
   const isBegun = status.state === 'Unlinking' && imports(link);
-  if (uploads(link) && !isPending && UNCONFIRMED.includes(status.state))
-    return waits(`It is ${status.state}: ${status.reason.replace(/\.$/, '')}. The ${risk}. Restore access to the remote ${orForce}`);
   if (!isBegun && link.mode !== 'ReadOnly') {
-    const why = `It is unlinked once all writes have reached the remote${status.reason === '' ? '' : `; it is ${status.state}: ${status.reason}`}`;
+    const trouble = status.reason === '' ? '' : `; it is ${status.state}: ${status.reason}`;
     // The counts may be seconds old, so only the flush proves it.
-    if (isPending || !(await step(pass, { operation: 'flush' }))) return waits(why);
+    const isFlushed = !hasPending(found) && (await step(pass, { operation: 'flush' }));
+    if (!isFlushed) return waits(`It is unlinked once all writes have reached the remote${trouble}`);
   }
   try {
-    return (await step(pass, { operation: 'unlink', isForced: imports(link) })) ? undefined : waits('It is being unlinked', false);
+    const isUnlinked = await step(pass, { operation: 'unlink', isForced: imports(link) });
+    return isUnlinked ? undefined : waits('It is being unlinked', false);
   } catch (error) {
     if (!(error instanceof AwsError) || error.status !== 409) throw error;
     return waits(error.message.replace(/\.$/, ''));
   }
+}
+
+const hasPending = ({ status }: LinkedBucket): boolean => status.pendingObjects + status.pendingDeletes > 0;
+
+/** Why the remote may lack objects that a flush would not upload, if so. Without `isStalled`, the state of the link decides that. */
+function explainPossibleLoss(name: string, found: LinkedBucket): { readonly why: string; readonly isStalled?: true } | undefined {
+  const { link, status } = found;
+  if (!uploads(link)) return undefined;
+  const risk = 'bucket may have the only copies of some objects';
+  const orForce = `or, to give up such objects, have the root user run 'openlake remote unlink ${name} --force'`;
+  if (status.state === 'Diverged' || status.differenceCount > 0) {
+    const repair = `Upload them with 'openlake remote verify ${name} --repair', which names the remedy for any that remain`;
+    return { why: `The remote differs, so the ${risk}. ${repair}, ${orForce}`, isStalled: true };
+  }
+  if (hasPending(found) || !UNCONFIRMED.includes(status.state)) return undefined;
+  return { why: `It is ${status.state}: ${status.reason.replace(/\.$/, '')}. The ${risk}. Restore access to the remote ${orForce}` };
 }

@@ -29,18 +29,25 @@ export async function recordListedBuckets(pass: ListedPass, cluster: KubernetesO
   const live = await getObject(client, resources.clusters, place);
   const kept = [...wanted];
   for (const name of recordedIn(live).filter((one) => !wanted.includes(one))) {
-    const target = { kind: 'Bucket', name } as const;
-    try {
-      await unless([hasCode('NoSuchBucket', 'NotImplemented')], write(pass.storage, name, {}));
-      pass.record(changedEvent(target, {}));
-    } catch (error) {
-      pass.record(notAppliedEvent(target, explainRefusal(error)));
-      kept.push(name);
-    }
+    const isLifted = await liftLimit(name, pass);
+    if (!isLifted) kept.push(name);
   }
   if (textOf(kept) === textOf(recordedIn(live))) return;
   const body = { metadata: { annotations: { [LIMITED_BUCKETS]: textOf(kept) || null } } };
   await mergeObject(client, resources.clusters, { ...place, body });
+}
+
+/** Returns false if nodes have refused it. */
+async function liftLimit(name: string, { storage, record }: ListedPass): Promise<boolean> {
+  const target = { kind: 'Bucket', name } as const;
+  try {
+    await unless([hasCode('NoSuchBucket', 'NotImplemented')], write(storage, name, {}));
+    record(changedEvent(target, {}));
+    return true;
+  } catch (error) {
+    record(notAppliedEvent(target, explainRefusal(error)));
+    return false;
+  }
 }
 
 /** `written`: the buckets that have got their limit since the list last changed. */

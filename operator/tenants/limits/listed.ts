@@ -26,7 +26,8 @@ export type ListedPass = {
 export function listedLimits(cluster: OpenLakeCluster | undefined): readonly ListedLimit[] {
   const unknown = unknownFieldsOf(cluster, 'rateLimits');
   return (specOf(cluster).rateLimits ?? []).map(({ kind, name, ...rates }, index) => {
-    const [path, limit] = [`spec.rateLimits[${index}]`, rateLimitOf(rates)];
+    const path = `spec.rateLimits[${index}]`;
+    const limit = rateLimitOf(rates);
     const [invalid] = [...within(unknown, path), ...checkRateLimit(path, rates)].map(describeProblem);
     const empty = isLimited(limit) ? undefined : `${path} has no rate, expected requestsPerSecond, bytesPerSecond or both`;
     const misnamed = kind === 'Bucket' ? bucketNameProblem(name) : undefined;

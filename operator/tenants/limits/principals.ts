@@ -37,27 +37,25 @@ export async function applyOwnLimit(
     await iam(...writePrincipalLimitCall({ kind: 'User', name }, 'OpenLakeUser', limit));
     return { changed: true };
   } catch (error) {
-    const message = `spec.rateLimit: ${explainRefusal(error)}`;
-    const isTransient = error instanceof AwsError && (error.status >= 500 || error.code === 'ConcurrentModification');
-    const reason = lacksRateLimits(error) ? 'NodesTooOld' : isTransient ? 'StorageUnavailable' : 'RateLimitRefused';
-    return { changed: false, finding: no(reason, message) };
+    return { changed: false, finding: explainOwnFailure(error) };
   }
 }
 
+function explainOwnFailure(error: unknown): Finding {
+  const message = `spec.rateLimit: ${explainRefusal(error)}`;
+  if (lacksRateLimits(error)) return no('NodesTooOld', message);
+  const isTransient = error instanceof AwsError && (error.status >= 500 || error.code === 'ConcurrentModification');
+  return no(isTransient ? 'StorageUnavailable' : 'RateLimitRefused', message);
+}
+
 /** Returns whether a limit was written. */
-export async function applyListedPrincipals(
-  { listed, storage, isDue, record }: ListedPass,
-  { users, roles = new Map() }: Stored,
-): Promise<boolean> {
+export async function applyListedPrincipals(pass: ListedPass, { users, roles = new Map() }: Stored): Promise<boolean> {
+  const { listed, storage, isDue, record } = pass;
   const principals = [
     ...[...users].map(([name, { rateLimits }]) => ({ kind: 'User', name, present: rateLimits?.OpenLakeCluster }) as const),
     ...[...roles].map(([name, { rateLimits }]) => ({ kind: 'Role', name, present: rateLimits?.OpenLakeCluster }) as const),
   ];
-  const existing = new Set(principals.map(keyOfTarget));
-  for (const entry of listed.filter((one) => one.kind !== 'Bucket' && isDue(one))) {
-    const cause = entry.problem ?? (existing.has(keyOfTarget(entry)) ? undefined : 'it does not exist');
-    if (cause !== undefined) record(notAppliedEvent(entry, cause));
-  }
+  reportUnusable(pass, new Set(principals.map(keyOfTarget)));
   const entries = new Map(listed.map((entry) => [keyOfTarget(entry), entry]));
   let changed = false;
   for (const { present, ...principal } of principals) {
@@ -72,4 +70,12 @@ export async function applyListedPrincipals(
     }
   }
   return changed;
+}
+
+/** Warns of the entries that are invalid, or whose user or role is not among the keys in `existing`. */
+function reportUnusable({ listed, isDue, record }: ListedPass, existing: ReadonlySet<string>): void {
+  for (const entry of listed.filter((one) => one.kind !== 'Bucket' && isDue(one))) {
+    const cause = entry.problem ?? (existing.has(keyOfTarget(entry)) ? undefined : 'it does not exist');
+    if (cause !== undefined) record(notAppliedEvent(entry, cause));
+  }
 }

@@ -45,15 +45,21 @@ export async function beginLimits(due: readonly Member[], pass: LimitsPass): Pro
     isRecorded = false;
   }
   return async (stored) => {
-    let changed = await applyListedPrincipals(listed, stored);
+    const hasChangedListed = await applyListedPrincipals(listed, stored);
     if (isRecorded) await applyListedBuckets(listed, memory.limits.buckets);
     if (isRecorded && checksAll) memory.limits.checkAtMs = nowMs() + CHECK_MS;
-    const findings = new Map<string, Finding>();
-    for (const user of due.filter((member) => member.kind === 'user')) {
-      const own = await applyOwnLimit(user, stored, storage);
-      changed ||= own.changed;
-      if (own.finding !== undefined) findings.set(user.key, own.finding);
-    }
-    return { changed, findings };
+    const { changed, findings } = await applyOwnLimits(due, stored, storage);
+    return { changed: hasChangedListed || changed, findings };
   };
+}
+
+async function applyOwnLimits(due: readonly Member[], stored: Identities, storage: StorageClient): Promise<AppliedLimits> {
+  let changed = false;
+  const findings = new Map<string, Finding>();
+  for (const user of due.filter((member) => member.kind === 'user')) {
+    const own = await applyOwnLimit(user, stored, storage);
+    changed ||= own.changed;
+    if (own.finding !== undefined) findings.set(user.key, own.finding);
+  }
+  return { changed, findings };
 }

@@ -28,10 +28,10 @@ const CA_PATH_KEY = 'ca.path';
 
 export type SecretPlace = { readonly namespace: string; readonly name: string };
 /** `rotation`: what `keys.rotation` was when the key was created. */
-type Keys = { readonly accessKeyId: string; readonly secretKey: string; readonly rotation: string };
+export type Keys = { readonly accessKeyId: string; readonly secretKey: string; readonly rotation: string };
 type SecretContent = Keys & { readonly endpoint: string; readonly region: string; readonly caBundle: string | undefined };
 
-type SecretSeen = {
+export type SecretSeen = {
   /** Whether it has no owner yet, as after a restore from a backup. */
   readonly isAdopted: boolean;
   /** Undefined if they were edited. */
@@ -76,8 +76,10 @@ export async function writeKeysSecret(
   user: User,
   { seen, content }: { readonly seen: SecretSeen | undefined; readonly content: SecretContent },
 ): Promise<void> {
-  const [place, data] = [secretOf(user), dataOf(content)];
-  if (seen?.isAdopted === false && seen.keys?.rotation === content.rotation && hashOf(seen.data) === hashOf(data)) return;
+  const place = secretOf(user);
+  const data = dataOf(content);
+  const isCurrent = seen?.isAdopted === false && seen.keys?.rotation === content.rotation && hashOf(seen.data) === hashOf(data);
+  if (isCurrent) return;
   const { apiVersion, kind } = user.resource;
   const metadata = {
     ...place,

@@ -7,14 +7,17 @@ import { resources } from '../../kube/resources.ts';
 import type { SecretPlace } from './keys-secret.ts';
 
 /** The polling interval of each Secret, subject to a rate limit of five requests per second. */
-const [PERIOD_MS, SHORTEST_PAUSE_MS, IDLE_MS] = [10_000, 200, 1_000];
+const PERIOD_MS = 10_000;
+const SHORTEST_PAUSE_MS = 200;
+const IDLE_MS = 1_000;
 
 type Polling = { readonly list: () => readonly SecretPlace[]; readonly onChange: (secret: SecretPlace) => void };
 
 export async function pollSecrets(client: KubeClient, { list, onChange }: Polling, signal: AbortSignal): Promise<void> {
   let versions = new Map<string, string | undefined>();
   while (!signal.aborted) {
-    const [round, previous] = [list(), versions];
+    const round = list();
+    const previous = versions;
     versions = new Map();
     for (const secret of round) {
       const key = `${secret.namespace}/${secret.name}`;
