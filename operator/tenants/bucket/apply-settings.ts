@@ -13,7 +13,7 @@ import { describeUnknown, within } from '../../api/unknown-fields.ts';
 import { hashOf } from '../../desired/hash.ts';
 import { unless } from '../../kube/errors.ts';
 import { whyListed } from '../limits/listed.ts';
-import { hasCode, type StorageClient } from '../storage-client.ts';
+import { hasCode, isTransient, type StorageClient } from '../storage-client.ts';
 import { type BucketPass, clientOf, removalWarning } from './bucket-pass.ts';
 import { complianceProblem } from './compliance-lock.ts';
 import { whyHeld } from './hold-settings.ts';
@@ -82,7 +82,7 @@ export function noteWritten({ bucket, record }: BucketPass, { field, document }:
   return { field, state: 'applied', mark: markOf(document, stored) };
 }
 
-const isRefusal = (error: unknown): error is AwsError => error instanceof AwsError && error.status !== 503 && error.code !== 'NoSuchBucket';
+const isRefusal = (error: unknown): error is AwsError => error instanceof AwsError && !isTransient(error) && error.code !== 'NoSuchBucket';
 const isUnset = (error: unknown): boolean => error instanceof AwsError && error.status === 404 && error.code !== 'NoSuchBucket';
 const driftHash = (document: string, found: string): string => hashOf([document, found]).slice(0, 16);
 

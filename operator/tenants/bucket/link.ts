@@ -19,7 +19,7 @@ import { describeUnknown, within } from '../../api/unknown-fields.ts';
 import type { PlannedEvent } from '../../plan/actions.ts';
 import { type Finding, no } from '../../plan/conditions.ts';
 import { explainLateRemote } from '../find-cluster.ts';
-import { hasCode, NoAnswer } from '../storage-client.ts';
+import { hasCode, isTransient, NoAnswer } from '../storage-client.ts';
 import { type BucketPass, clientOf, removalWarning } from './bucket-pass.ts';
 
 export type LinkOutcome = {
@@ -156,7 +156,7 @@ function wantedLink(spec: LinkSpec, found: LinkedBucket | undefined): Link {
 }
 
 /** After any other failure, the request may have taken effect. */
-const isRefusal = (error: unknown): boolean => error instanceof AwsError && error.status < 500;
+const isRefusal = (error: unknown): boolean => error instanceof AwsError && error.status < 500 && !isTransient(error);
 
 async function unlinkUnlessKept(status: LinkStatus | undefined, pass: BucketPass): Promise<LinkOutcome> {
   const isKept = pass.bucket.spec.omittedSettings === 'Keep' && status?.state !== 'Unlinking';

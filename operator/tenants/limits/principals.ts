@@ -13,7 +13,7 @@ import { within } from '../../api/unknown-fields.ts';
 import { type Finding, no } from '../../plan/conditions.ts';
 import type { Identities } from '../access/state.ts';
 import type { User } from '../members.ts';
-import type { StorageClient } from '../storage-client.ts';
+import { isTransient, type StorageClient } from '../storage-client.ts';
 import { changedEvent, explainRefusal, keyOfTarget, type ListedPass, notAppliedEvent } from './listed.ts';
 
 type Stored = Pick<Identities, 'users' | 'roles'>;
@@ -44,8 +44,8 @@ export async function applyOwnLimit(
 function explainOwnFailure(error: unknown): Finding {
   const message = `spec.rateLimit: ${explainRefusal(error)}`;
   if (lacksRateLimits(error)) return no('NodesTooOld', message);
-  const isTransient = error instanceof AwsError && (error.status >= 500 || error.code === 'ConcurrentModification');
-  return no(isTransient ? 'StorageUnavailable' : 'RateLimitRefused', message);
+  const isWorthRetrying = error instanceof AwsError && (isTransient(error) || error.code === 'ConcurrentModification');
+  return no(isWorthRetrying ? 'StorageUnavailable' : 'RateLimitRefused', message);
 }
 
 /** Returns whether a limit was written. */
