@@ -4,7 +4,7 @@ import contextlib
 import functools
 import hashlib
 import itertools
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from .. import Client, ObjectInfo, _native
 from .._invalidation import exists
@@ -51,72 +51,128 @@ def _has_content(client: Client, url: str, data: bytes) -> bool:
     return _native.crc64(data, 0) == crc64
 
 
+def _movable_shards(change: Change) -> set[str]:
+    """New shards that readers find only through an index. They can take another name, and so another erasure set."""
+    shards = filter(SHARD.fullmatch, change.indexed_shards())
+    return {name for name in shards if change.files.get(name) == "added"}
+
+
+def _names_for(shard: str) -> Iterator[str]:
+    """The planned name, and then others without end."""
+    yield shard
+    while True:
+        yield with_id(shard, new_save_id())
+
+
+def _total_bytes(parts: Parts) -> int:
+    return sum(map(size_of, parts))
+
+
 class _Save(Executor):
     def __init__(self, target: Target, files: Mapping[str, Parts], change: Change, save_id: str) -> None:
         super().__init__(target)
-        self._client, self._prefix, self._files, self._save_id = target.client, target.root, files, save_id
-        self._movable = {name for name in change.indexed_shards() if SHARD.fullmatch(name) and change.files.get(name) == "added"}
+        self._client = target.client
+        self._prefix = target.root
+        self._files = files
+        self._save_id = save_id
+        self._movable = _movable_shards(change)
+        # By planned name: the name under which a shard was stored instead.
         self._moved: dict[str, str] = {}
         self._guards: list[str] = []
         self._advance: Progress | None = None
 
     def store(self, steps: list[Step], has_progress: bool) -> ObjectInfo:
+        """Returns the object that was written last."""
         self._guards = [name for step in steps if step.action == "guard" for name in step.names]
-        total_bytes = sum(size_of(part) for parts in self._files.values() for part in parts)
-        with progress_bar("Saving", self._prefix, total_bytes, has_progress) as self._advance:
+        total_bytes = sum(map(_total_bytes, self._files.values()))
+        with progress_bar("Saving", self._prefix, total_bytes, has_progress) as advance:
+            self._advance = advance
             self.run(steps)
         return self._written
 
     def write(self, names: Sequence[str]) -> None:
-        self._write_shards([name for name in names if name in self._movable])
-        for name in itertools.filterfalse(self._movable.__contains__, names):
-            parts, url = self._files[name], self._prefix + name
-            if self._moved and INDEX.fullmatch(name):
-                parts = [rename_in_index(name, parts[0], self._moved, self._save_id)]
-            self.begin(name)
-            if name in self.gates and sum(map(size_of, parts)) > _PART_BYTES:
-                self._written = stream_object(self._client, url, parts, self._advance, functools.partial(self.before_commit, name))
-            else:
-                self.before_commit(name)
-                write = functools.partial(write_object, self._client, url, parts, self._advance)
-                self._written = commit_once(write) if INDEX.fullmatch(name) else write()
+        movable = [name for name in names if name in self._movable]
+        fixed = [name for name in names if name not in self._movable]
+        self._write_shards(movable)
+        for name in fixed:
+            self._written = self._write_fixed(name)
+
+    def _write_fixed(self, name: str) -> ObjectInfo:
+        url = self._prefix + name
+        parts = self._parts_of(name)
+        self.begin(name)
+        if name in self.gates and _total_bytes(parts) > _PART_BYTES:
+            close_gate = functools.partial(self.before_commit, name)
+            return stream_object(self._client, url, parts, self._advance, close_gate)
+        self.before_commit(name)
+        write = functools.partial(write_object, self._client, url, parts, self._advance)
+        return commit_once(write) if INDEX.fullmatch(name) else write()
+
+    def _parts_of(self, name: str) -> Parts:
+        """An index must name the shards as they were stored."""
+        parts = self._files[name]
+        if self._moved and INDEX.fullmatch(name):
+            return [rename_in_index(name, parts[0], self._moved, self._save_id)]
+        return parts
 
     def _write_shards(self, names: list[str]) -> None:
         """No reader sees them yet, so a failure leaves the previous model as it was."""
-        client, prefix, stored, leftovers = self._client, self._prefix, list[Leftover](), list[Leftover]()
+        stored: list[Leftover] = []
+        failed_uploads: list[Leftover] = []
         try:
             for name in names:
-                self.before_commit(name)
-                candidates = itertools.chain([name], map(functools.partial(with_id, name), iter(new_save_id, "")))
-                self._written = write_under_any_name(client, prefix, candidates.__next__, self._files[name], self._advance, leftovers)
-                stored.append(Leftover(self._written.url.removeprefix(prefix)))
-                self._moved |= {name: stored[-1].name} if stored[-1].name != name else {}
-            if leftovers:
-                require_writable(client, [prefix + name for name in self._files if name not in self._movable])
+                stored_name = self._write_shard(name, failed_uploads)
+                stored.append(Leftover(stored_name))
+            if failed_uploads:
+                self._require_fixed_names_writable()
         except Exception:
             with contextlib.suppress(OSError):
-                # An upload that has failed may yet take effect, so the guards stay as long as one does.
-                for name in [] if delete_available(client, prefix, stored + leftovers) else self._guards:
-                    self.delete(name)
+                self._roll_back(stored + failed_uploads)
             raise
         # The next save deletes those that stay.
         with contextlib.suppress(OSError):
-            delete_available(client, prefix, leftovers)
+            delete_available(self._client, self._prefix, failed_uploads)
+
+    def _write_shard(self, name: str, failed_uploads: list[Leftover]) -> str:
+        """Returns the name under which it is stored."""
+        self.before_commit(name)
+        next_name = _names_for(name).__next__
+        self._written = write_under_any_name(self._client, self._prefix, next_name, self._files[name], self._advance, failed_uploads)
+        stored_name = self._written.url.removeprefix(self._prefix)
+        if stored_name != name:
+            self._moved[name] = stored_name
+        return stored_name
+
+    def _require_fixed_names_writable(self) -> None:
+        urls = [self._prefix + name for name in self._files if name not in self._movable]
+        require_writable(self._client, urls)
+
+    def _roll_back(self, shards: list[Leftover]) -> None:
+        remaining = delete_available(self._client, self._prefix, shards)
+        # An upload that has failed may yet take effect, so the guards stay as long as one does.
+        if remaining:
+            return
+        for name in self._guards:
+            self.delete(name)
 
     def delete(self, name: str) -> None:
         delete_once(self._client, self._prefix + name)
 
     def discard(self, names: Sequence[str]) -> None:
-        for number, name in enumerate(names, 1):
+        for position, name in enumerate(names):
             try:
                 self.delete(name)
             except OSError as error:
-                # Otherwise each save during an outage would leave another model.
-                with contextlib.suppress(OSError):
-                    delete_available(self._client, self._prefix, [Leftover(each) for each in names[number:] if SHARD.fullmatch(each)])
+                self._delete_available_shards(names[position + 1 :])
                 problem = f"the older {self._prefix}{name} cannot be deleted, and readers that ignore the index load it too"
                 self.warnings.append(f"the model is saved, but {problem}: {error}")
                 return
+
+    def _delete_available_shards(self, names: Sequence[str]) -> None:
+        """Otherwise each save during an outage would leave another model."""
+        shards = [Leftover(name) for name in names if SHARD.fullmatch(name)]
+        with contextlib.suppress(OSError):
+            delete_available(self._client, self._prefix, shards)
 
 
 def _warn_of_other_weights(client: Client, prefix: str, folder: Folder, has_index: bool) -> None:
