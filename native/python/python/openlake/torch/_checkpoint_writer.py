@@ -9,7 +9,7 @@ import os
 import re
 import uuid
 from collections.abc import Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
 import torch
 import torch.distributed.checkpoint.storage as storage
@@ -38,7 +38,7 @@ from ._checkpoint_format import (
 )
 from ._late_requests import commit_once, delete_once
 from ._outages import delete_available, write_under_any_name
-from ._process import client_or_default, error_code, progress_bar, warn_if_cache
+from ._process import Progress, client_or_default, error_code, progress_bar, warn_if_cache
 from ._tensors import batches, check_memory, is_plain
 from ._transfer import size_of
 
@@ -74,20 +74,121 @@ def _serialize(name: str, data: torch.Tensor | io.BytesIO) -> list[bytes | torch
     return [stream.getvalue()]
 
 
+def _locate(name: str, offset: int, parts: list[bytes | torch.Tensor]) -> Location:
+    """Of one serialized item that begins at `offset` of the object `name`."""
+    length = sum(map(size_of, parts))
+    match parts:
+        case [bytes(before), torch.Tensor() as tensor, _]:
+            return Location(name, offset, length, tensor.dtype, tuple(tensor.shape), elements_offset=offset + len(before))
+    return Location(name, offset, length)
+
+
+def _results_of(name: str, items: Sequence[WriteItem], serialized: list[list[bytes | torch.Tensor]]) -> list[storage.WriteResult]:
+    """For items that are concatenated in the object `name`."""
+    results = []
+    offset = 0
+    for item, parts in zip(items, serialized, strict=True):
+        location = _locate(name, offset, parts)
+        results.append(storage.WriteResult(item.index, location.length, entry_of(location)))
+        offset += location.length
+    return results
+
+
+class _RankUpload:
+    """The data objects of one rank in one save."""
+
+    def __init__(self, client: Client, prefix: str, planner: SavePlanner) -> None:
+        self._client = client
+        self._prefix = prefix
+        self._planner = planner
+        self._stored: list[Leftover] = []
+        self.failed_uploads: list[Leftover] = []
+
+    def write(self, items: list[WriteItem], has_progress: bool) -> list[storage.WriteResult]:
+        results: list[storage.WriteResult] = []
+        total_bytes = sum(map(_planned_bytes, items))
+        with progress_bar("Saving", self._prefix, total_bytes, has_progress) as advance:
+            for number, batch in enumerate(batches(items, _planned_bytes, _OBJECT_BYTES)):
+                results += self._write_object(number, batch, advance)
+        return results
+
+    def _write_object(self, number: int, items: Sequence[WriteItem], advance: Progress | None) -> list[storage.WriteResult]:
+        serialized = [_serialize(item.index.fqn, self._planner.resolve_data(item)) for item in items]
+        content = [part for parts in serialized for part in parts]
+        new_name = functools.partial(_new_name, number)
+        info = write_under_any_name(self._client, self._prefix, new_name, content, advance, self.failed_uploads)
+        name = info.url.removeprefix(self._prefix)
+        self._stored.append(Leftover(name))
+        return _results_of(name, items, serialized)
+
+    def roll_back(self) -> None:
+        with contextlib.suppress(OSError):
+            delete_available(self._client, self._prefix, self._stored + self.failed_uploads)
+
+
+def _take_failed_uploads(results: list[storage.WriteResult]) -> set[Leftover]:
+    """Removes them from the entries, which are pickled into the metadata."""
+    failed_uploads: set[Leftover] = set()
+    for result in results:
+        failed_uploads.update(vars(result.storage_data).pop(_LEFTOVERS, ()))
+    return failed_uploads
+
+
+class _Previous(NamedTuple):
+    """What the metadata of the checkpoint that a save replaces names."""
+
+    data: set[str]
+    leftovers: set[Leftover]
+
+
+def _read_previous(client: Client, prefix: str) -> _Previous:
+    try:
+        encoded = client.get(prefix + METADATA_NAME)
+        return _Previous(data_names(encoded) or set(), leftovers_of(encoded))
+    except (FileNotFoundError, PermissionError):
+        # Without the permission to list, S3 reports a missing key as denied.
+        pass
+    except (OSError, ValueError) as error:
+        _log.warning("Cannot read the previous checkpoint at %s, so its data is not deleted: %s", prefix, error)
+    return _Previous(set(), set())
+
+
+def _delete_earlier_leftovers(client: Client, prefix: str, leftovers: set[Leftover]) -> list[Leftover]:
+    """Returns those that the new metadata must list again."""
+    try:
+        return delete_available(client, prefix, leftovers, if_present=True)
+    except OSError as error:
+        _log.warning("Cannot delete the data that earlier saves have left at %s: %s", prefix, error)
+        # They are not listed again, or the list would grow with each save that may not delete.
+        return []
+
+
 class _Commit(Executor):
     """The ranks have stored the data under new names. `remaining` is the number of earlier leftovers that stay."""
 
     def __init__(self, target: Target, metadata: bytes, unused: set[Leftover], remaining: int) -> None:
         super().__init__(target)
-        self._client, self._prefix, self._metadata, self._unused, self.remaining = target.client, target.root, metadata, unused, remaining
+        self._client = target.client
+        self._prefix = target.root
+        self._metadata = metadata
+        self._unused = unused
+        self._remaining = remaining
+
+    def publish(self) -> None:
+        unused_names = [each.name for each in self._unused]
+        self.run(plan_commit(METADATA_NAME, unused=unused_names))
+        if self._remaining:
+            message = "Saved the checkpoint %s. Up to %d unused objects in unavailable erasure sets stay until the next save"
+            _log.warning(message, self._prefix, self._remaining)
+        warn_if_cache(self._client, self._prefix, self._written)
 
     def write(self, names: Sequence[str]) -> None:
         if METADATA_NAME in names:
-            self.written = commit_once(lambda: self._client.put_from(self._prefix + METADATA_NAME, self._metadata))
+            self._written = commit_once(lambda: self._client.put_from(self._prefix + METADATA_NAME, self._metadata))
 
     def discard(self, names: Sequence[str]) -> None:
         try:
-            self.remaining += len(delete_available(self._client, self._prefix, self._unused))
+            self._remaining += len(delete_available(self._client, self._prefix, self._unused))
         except OSError as error:
             _log.warning("Saved the checkpoint %s, but cannot delete the data of the previous one: %s", self._prefix, error)
 
@@ -139,65 +240,36 @@ class StorageWriter(storage.StorageWriter):
         return plans
 
     def write_data(self, plan: SavePlan, planner: SavePlanner) -> Future[list[storage.WriteResult]]:
-        client, prefix = client_or_default(self._client), prefix_of(self.checkpoint_id)
-        results: list[storage.WriteResult] = []
-        written: list[Leftover] = []
-        leftovers: list[Leftover] = []
+        client = client_or_default(self._client)
+        upload = _RankUpload(client, prefix_of(self.checkpoint_id), planner)
         try:
-            with progress_bar("Saving", prefix, sum(map(_planned_bytes, plan.items)), self._progress) as advance:
-                for number, items in enumerate(batches(plan.items, _planned_bytes, _OBJECT_BYTES)):
-                    serialized = [_serialize(item.index.fqn, planner.resolve_data(item)) for item in items]
-                    content, offset = [part for parts in serialized for part in parts], 0
-                    stored = write_under_any_name(client, prefix, functools.partial(_new_name, number), content, advance, leftovers)
-                    written.append(Leftover(name := stored.url.removeprefix(prefix)))
-                    for item, parts in zip(items, serialized, strict=True):
-                        location = Location(name, offset, sum(map(size_of, parts)))
-                        match parts:
-                            case [bytes(before), torch.Tensor() as tensor, _]:
-                                location = Location(name, offset, location.length, tensor.dtype, tuple(tensor.shape), offset + len(before))
-                        results.append(storage.WriteResult(item.index, location.length, entry_of(location)))
-                        offset += location.length
+            results = upload.write(plan.items, self._progress)
         except Exception:
-            with contextlib.suppress(OSError):
-                delete_available(client, prefix, written + leftovers)
+            upload.roll_back()
             raise
-        if leftovers:
-            setattr(results[0].storage_data, _LEFTOVERS, leftovers)
+        if upload.failed_uploads:
+            setattr(results[0].storage_data, _LEFTOVERS, upload.failed_uploads)
         future: Future[list[storage.WriteResult]] = Future()
         future.set_result(results)
         return future
 
     def finish(self, metadata: Metadata, results: list[list[storage.WriteResult]]) -> None:
-        client, prefix = client_or_default(self._client), prefix_of(self.checkpoint_id)
-        metadata.storage_data = {result.index: result.storage_data for of_rank in results for result in of_rank}
+        client = client_or_default(self._client)
+        prefix = prefix_of(self.checkpoint_id)
+        all_results = [result for of_rank in results for result in of_rank]
+        metadata.storage_data = {result.index: result.storage_data for result in all_results}
         metadata.storage_meta = self.storage_meta()
         names = {entry.relative_path for entry in metadata.storage_data.values()}
-        entries = [result.storage_data for of_rank in results for result in of_rank]
-        unused: set[Leftover] = {each for entry in entries for each in vars(entry).pop(_LEFTOVERS, ())}
-        earlier: set[Leftover] = set()
-        try:
-            previous = client.get(prefix + METADATA_NAME)
-            # Only these, and not all unreferenced objects: those may belong to a concurrent save that commits later.
-            unused.update(map(Leftover, (data_names(previous) or set()) - names))
-            earlier = leftovers_of(previous)
-        except (FileNotFoundError, PermissionError):
-            # Without the permission to list, S3 reports a missing key as denied.
-            pass
-        except (OSError, ValueError) as error:
-            _log.warning("Cannot read the previous checkpoint at %s, so its data is not deleted: %s", prefix, error)
-        try:
-            remaining = delete_available(client, prefix, earlier, if_present=True)
-        except OSError as error:
-            # They are not listed again, or the list would grow with each save that may not delete.
-            remaining = []
-            _log.warning("Cannot delete the data that earlier saves have left at %s: %s", prefix, error)
-        commit = _Commit(Target(client, prefix), encode_metadata(metadata, names, {*unused, *remaining}), unused, len(remaining))
-        commit.run(plan_commit(METADATA_NAME, unused=[each.name for each in unused]))
-        if left := commit.remaining:
-            _log.warning(
-                "Saved the checkpoint %s. Up to %d unused objects in unavailable erasure sets stay until the next save", prefix, left
-            )
-        warn_if_cache(client, prefix, commit.written)
+        failed_uploads = _take_failed_uploads(all_results)
+
+        previous = _read_previous(client, prefix)
+        # Only these, and not all unreferenced objects: those may belong to a concurrent save that commits later.
+        replaced = {Leftover(name) for name in previous.data - names}
+        unused = failed_uploads | replaced
+        remaining = _delete_earlier_leftovers(client, prefix, previous.leftovers)
+
+        encoded = encode_metadata(metadata, names, leftovers={*unused, *remaining})
+        _Commit(Target(client, prefix), encoded, unused, len(remaining)).publish()
 
 
 def _read_metadata(client: Client, prefix: str) -> bytes | None:
