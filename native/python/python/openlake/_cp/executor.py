@@ -154,6 +154,7 @@ class Copy(Executor):
         is_closed_gate = self.begin(name)
         is_there = self._is_there(file)
         needs_write = is_closed_gate or not is_there
+        # In a bucket, a file that is there already fails too, because it tells readers that an incomplete folder is complete.
         if self.missing and (needs_write or self.target.is_bucket):
             self._require_complete(name)
         if needs_write:

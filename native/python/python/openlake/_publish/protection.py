@@ -125,6 +125,8 @@ def _choose_guards(folder: Folder, change: Change, remote: Remote, obsolete: lis
         # An invalidation writes the index too.
         has_index = old.index_name in folder.names or old.index_name in invalidation.at_start
         if is_main_model and old.model in growing and has_old_weights and not has_index:
+            # A guard that names the old file keeps it loadable in vLLM, during a copy and while a remote waits for the new index.
+            # Other saves keep the guard of earlier releases, which names no existing file, so that readers report an interruption.
             stays_loadable = old.is_single_file and (change.is_copy or remote.uploads)
             guards[old.index_name] = SINGLE_NAME if stays_loadable else UNFINISHED_NAME
     return guards
