@@ -7,6 +7,8 @@ import { compile } from '../rdma/programs.ts';
 import { startReader, tokenOf } from '../rdma/reference-load.ts';
 import { waitUntil } from '../support/wait.ts';
 
+const OBJECT_BYTES = 2 * MIB;
+
 export type RdmaLoad = Disposable & {
   /** Steps must not overlap, because they share the client's memory. */
   readonly step: (client: RawClient) => Promise<void>;
@@ -15,7 +17,7 @@ export type RdmaLoad = Disposable & {
 /** The nodes must reach `address`. */
 export function startRdmaLoad(bucketName: string, { folder, address }: { readonly folder: string; readonly address: string }): RdmaLoad {
   const program = compile(folder, join(import.meta.dirname, '../rdma/window-program.c'), ['fabric', 'pthread']);
-  const reader = startReader(program, address, 2 * MIB);
+  const reader = startReader(program, address, OBJECT_BYTES);
   const step: RdmaLoad['step'] = async (client) => {
     const bucket = new Bucket([client], bucketName);
     const transfer = async (method: string, token: string): Promise<void> => {
@@ -26,6 +28,8 @@ export function startRdmaLoad(bucketName: string, { folder, address }: { readonl
     const from = reader.output().length;
     await transfer('GET', await tokenOf(reader, 'target'));
     await waitUntil('the object to be whole in the memory of the client', () => reader.output().includes('whole', from));
+    // With 12 + 4, only this object has shards that are large enough for nodes to fetch them by RDMA.
+    assert.equal((await bucket.must('GET', 'by-rdma')).body.length, OBJECT_BYTES);
     // The content is always the same, so the previous object could hide a lost write.
     await bucket.must('DELETE', 'by-rdma');
   };
