@@ -29,10 +29,16 @@ def is_invalidated(client: Client, info: ObjectInfo) -> bool:
     return info.size == len(content) and client.get(info.url) == content
 
 
+def find_listed(client: Client, url: str) -> ObjectInfo | None:
+    """The object as its folder's listing shows it. That needs no permission to read it."""
+    objects, _ = client.list_folder(url)
+    return next((info for info in objects if info.url == url), None)
+
+
 def exists(client: Client, url: str) -> bool:
     """True if in doubt. It lists, because the HEAD of a stub or a missing key asks the remote, and a save must work while that is down."""
     with contextlib.suppress(PermissionError):
-        return any(info.url == url for info in client.list_folder(url)[0])
+        return find_listed(client, url) is not None
     try:
         client.stat(url)
     except OSError as error:

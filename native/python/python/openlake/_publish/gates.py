@@ -4,7 +4,7 @@ import contextlib
 import threading
 from collections.abc import Callable, Sequence
 
-from .._invalidation import invalid_content
+from .._invalidation import find_listed, invalid_content
 from .target import Target
 
 
@@ -91,6 +91,6 @@ class Gates:
     def _listed_etag(self, url: str) -> str | None:
         """For an object that may be written but not read. Without the permission to list, S3 reports a missing key as denied."""
         with contextlib.suppress(PermissionError):
-            objects, _ = self._target.client.list_folder(url)
-            return next((info.etag for info in objects if info.url == url), None)
+            listed = find_listed(self._target.client, url)
+            return None if listed is None else listed.etag
         return None
