@@ -4,7 +4,7 @@ import { findKey, requireSupported } from './condition-keys.ts';
 import { invalidValue, rangeOf, readConditions } from './conditions.ts';
 import { type Field, type RawStatement, readDocument, shown, textsOf } from './document.ts';
 import { compactBytes } from './json.ts';
-import { PolicyError } from './policy-error.ts';
+import { PolicyError, TOO_LARGE_MESSAGE } from './policy-error.ts';
 import { type People, readPrincipals } from './principals.ts';
 import type { Choice, Condition, Statement } from './statement.ts';
 import { readVariables } from './variables.ts';
@@ -18,7 +18,7 @@ export function readBucketPolicy(text: string, place: Place): readonly Statement
   const { statements, hasVariables } = readDocument(text);
   const bytes = compactBytes(text);
   if (bytes > MAX_BYTES) {
-    const message = `Normalized policy document exceeds the maximum allowed size of ${MAX_BYTES} bytes`;
+    const message = `${TOO_LARGE_MESSAGE} of ${MAX_BYTES} bytes`;
     throw new PolicyError(message, `The policy has ${bytes} bytes without its white space.`);
   }
   return statements.map((statement) => readStatement(statement, hasVariables, place));

@@ -2,6 +2,7 @@
 import type { AwsError } from '../../../node/client/aws-client.ts';
 import { LOCKOUT_POLICY } from '../../../node/names/namespace-protocol.ts';
 import { documentOf, except } from '../../../node/policy/json-statements.ts';
+import { TOO_LARGE_MESSAGE } from '../../../node/policy/policy-error.ts';
 import { endAccess } from './end-access.ts';
 import type { Change } from './order.ts';
 import type { PlannedUser } from './planned-users.ts';
@@ -103,9 +104,9 @@ function lacksRoom(blocked: Pending, { stored }: Round): boolean {
   return refusal !== undefined && isTooLarge(refusal);
 }
 
-/** S3 has no code of its own for that (node/policy/bucket-policy.ts). */
+/** IAM says so with a code, and S3 with a message. */
 function isTooLarge({ code, message }: AwsError): boolean {
-  return code === 'LimitExceeded' || message.includes('exceeds the maximum allowed size');
+  return code === 'LimitExceeded' || message.includes(TOO_LARGE_MESSAGE);
 }
 
 /** None if it would change nothing. */
