@@ -90,7 +90,8 @@ def _admit(selection: Selection, file: File, survey: _Survey, target: Target) ->
         # The other files of the model stay too, or they would load together with the old weights.
         hollow = survey.destructive[folder_of(file)]
         problem = f"{hollow.source} has no whole weights, and would replace {target.place(str(hollow.name))}"
-        selection.refused.append((file, failed(f"{problem}. Complete the source, or delete that file", "IncompleteFolder")))
+        remedy = "Complete the source, or delete the target's file"
+        selection.refused.append((file, failed(f"{problem}. {remedy}", "IncompleteFolder")))
     elif name in survey.defects.leftovers:
         say(f"skipped {file.source}, which a later save has invalidated")
     elif absent and name.endswith(".metadata"):
