@@ -3,6 +3,7 @@
 import contextlib
 import http.client
 import json
+import select
 import ssl
 import threading
 from dataclasses import dataclass, field
@@ -20,6 +21,8 @@ class Exchange:
     reply: bytes = b""
     reply_headers: dict = field(default_factory=dict)
     truncated: bool = False
+    # A chunked body begins in the same TCP segment as its head, although that expects 100 Continue.
+    is_eager: bool = False
     # Statuses that precede the reply, and bytes that follow it.
     interim: tuple = ()
     excess: bytes = b""
@@ -33,14 +36,27 @@ def flip_middle_bit(data):
     return bytes(changed)
 
 
+def send_request(upstream, exchange):
+    """A node issues a shard map only if it reads the head without a part of the body, so that must not depend on scheduling."""
+    if "transfer-encoding" not in exchange.headers:
+        upstream.request(exchange.method, exchange.path, exchange.body or None, exchange.headers)
+        return
+    upstream.connect()
+    encoded = []
+    upstream.send = encoded.append
+    upstream.request(exchange.method, exchange.path, [exchange.body], exchange.headers, encode_chunked=True)
+    if "expect" in exchange.headers and not exchange.is_eager:
+        upstream.sock.sendall(encoded.pop(0))
+        select.select([upstream.sock], [], [])
+    upstream.sock.sendall(b"".join(encoded))
+
+
 def forward(address, exchange):
     upstream = http.client.HTTPConnection(address)
     try:
-        is_chunked = "transfer-encoding" in exchange.headers
-        body = [exchange.body] if is_chunked else exchange.body or None
         # A node may refuse a request without reading its body.
         with contextlib.suppress(ConnectionError):
-            upstream.request(exchange.method, exchange.path, body, exchange.headers, encode_chunked=is_chunked)
+            send_request(upstream, exchange)
         response = upstream.getresponse()
         exchange.status, exchange.reply = response.status, response.read()
         exchange.reply_headers = {name.lower(): value for name, value in response.getheaders()}

@@ -169,6 +169,18 @@ def test_a_refused_direct_upload_falls_back_and_is_not_offered_again(sidecars, s
     assert s3.get_object(Bucket=bucket, Key="object")["Body"].read() == DATA
 
 
+def test_a_part_that_arrives_with_its_head_is_relayed_without_a_retry(sidecars, s3, bucket, bucket_url):
+    for proxy in sidecars:
+        proxy.before = lambda exchange: setattr(exchange, "is_eager", True)
+    with connect(sidecars, bucket_url, concurrency=1) as client:
+        client.put_from(f"{bucket_url}/object", DATA)
+        assert total(client, "sent") == len(DATA)
+        assert "a node relayed the bytes" in client.stats()["unavailable"]["direct"]
+    statuses = [exchange.status for proxy in sidecars for exchange in proxy.exchanges if "expect" in exchange.headers]
+    assert statuses == [200] * 3
+    assert s3.get_object(Bucket=bucket, Key="object")["Body"].read() == DATA
+
+
 @pytest.mark.parametrize("refused", ["/-/shard", "x-openlake-direct"])
 def test_a_refused_direct_read_falls_back_and_is_not_offered_again(sidecars, origin, bucket_url, refused):
     url = origin.put_from(f"{bucket_url}/object", DATA).url
