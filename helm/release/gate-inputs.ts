@@ -10,6 +10,8 @@ export const GATE_RECORD = 'test/release/gate-results.txt';
 /** Not SOURCES.md and helm/release/README.md, which are part of the images and the release folder. */
 const PAGE = /^(docs\/|(README|ARCHITECTURE|CHANGELOG|CONTRIBUTING|SECURITY|test\/model\/README)\.md$)/;
 const isTestFile = (path: string): boolean => path.endsWith('.test.ts');
+/** They are part of neither the wheel nor the images. */
+export const PYTHON_TESTS = 'native/python/tests/';
 
 /** The pages and further test files that jobs read, as prefixes of job names and of paths. A test finds a page that is missing here. */
 const READ_BY_JOBS: Readonly<Record<string, readonly string[]>> = {
@@ -19,11 +21,12 @@ const READ_BY_JOBS: Readonly<Record<string, readonly string[]>> = {
   'test/nodes/previous-release.': ['docs/operating/upgrading.md'],
   'test/nodes/single-node.': ['docs/operating/install.md'],
   'test/nodes/spare-node.': ['docs/operating/replace-node.md'],
+  'test/rdma/machine/python.': [PYTHON_TESTS],
   // npm puts it into the package.
   'test/release/folder.': ['README.md'],
 };
 
-const isCommonInput = (path: string): boolean => !PAGE.test(path) && !isTestFile(path);
+const isCommonInput = (path: string): boolean => !PAGE.test(path) && !isTestFile(path) && !path.startsWith(PYTHON_TESTS);
 
 export function isInputOf(job: string, path: string): boolean {
   if (isCommonInput(path) || path === job) return true;

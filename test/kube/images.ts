@@ -44,7 +44,8 @@ function buildOnce(name: string, build: (options: readonly string[]) => void): v
   const { builder, nodejs, runtime } = baseImages();
   const options = [`BUILD_BASE=${builder}`, `NODE_BASE=${nodejs}`, `RUNTIME_BASE=${runtime}`].flatMap((base) => ['--build-arg', base]);
   const hash = createHash('sha256').update(options.join());
-  for (const path of sourceFiles(/^(?!test\/|docs\/)/).filter((file) => file !== '' && existsSync(join(root, file)))) {
+  const sources = sourceFiles(/^(?!test\/|docs\/|native\/python\/tests\/)/);
+  for (const path of sources.filter((file) => file !== '' && existsSync(join(root, file)))) {
     hash.update(`${path}\n`).update(readFileSync(join(root, path)));
   }
   const [mark, key] = [join(cache, 'images', `${name}.built`), hash.digest('hex')];

@@ -1,7 +1,7 @@
 /** The inputs of each job of the release gate include the test files that it loads, and the pages that those name. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isInputOf } from '../../helm/release/gate-inputs.ts';
+import { isInputOf, PYTHON_TESTS } from '../../helm/release/gate-inputs.ts';
 import { readSource, repositoryImports, sourceFiles } from '../architecture/sources.ts';
 import { allJobs } from '../stages.ts';
 import type { Job } from './job.ts';
@@ -23,14 +23,18 @@ function pagesNamedIn(path: string): readonly string[] {
   return pages.filter((page) => page !== 'docs/README.md' && names.includes(page.slice('docs/'.length)));
 }
 
-test('each job of the release gate depends on its test files, and on the pages that they name', () => {
+const pythonTestsNamedIn = (text: string): readonly string[] => (text.includes('python/tests') ? [`${PYTHON_TESTS}conftest.py`] : []);
+
+test('each job of the release gate depends on its test files, and on the pages and Python tests that they name', () => {
   const read = allJobs()
     .filter(({ suite }) => suite === 'release-gate')
     .flatMap((job) => {
       const loaded = loadedBy(job);
-      return [...loaded, ...loaded.flatMap(pagesNamedIn)].map((path) => ({ job: job.name, path }));
+      const pythonTests = [...job.command, ...loaded.map(readSource)].flatMap(pythonTestsNamedIn);
+      return [...loaded, ...loaded.flatMap(pagesNamedIn), ...pythonTests].map((path) => ({ job: job.name, path }));
     });
   assert.ok(read.some(({ path }) => path === 'docs/start.md'));
+  assert.ok(read.some(({ path }) => path.startsWith(PYTHON_TESTS)));
   const missing = read.filter(({ job, path }) => !isInputOf(job, path));
   assert.deepEqual(missing, [], 'add them to helm/release/gate-inputs.ts');
 });

@@ -200,6 +200,7 @@ test('a result holds until a file changes that its job reads', () => {
   };
   for (const path of [drive, start]) commitFile(path);
   for (const path of ['README.md', 'CHANGELOG.md', 'docs/concepts/space.md']) assert.deepEqual(openAfter(path), [], path);
+  assert.deepEqual(openAfter('native/python/tests/proxy.py'), []);
   assert.match(describeGate(folder, 'HEAD'), /^the release gate passed/);
   assert.deepEqual(openAfter('docs/start.md'), [start]);
   assert.match(describeGate(folder, 'HEAD'), /1 of 2 jobs passed, but not test.nodes.start-page.test.ts \(not run\)$/);
