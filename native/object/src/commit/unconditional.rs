@@ -24,6 +24,7 @@ use crate::read::version::ReadError;
 use crate::requester::check_requester;
 use crate::set::bucket_view::Versioning;
 use crate::set::operation::Operation;
+use crate::set::slot_mask::count;
 use openlake_drive::Ballot;
 use openlake_drive::mutation::{Mutation, is_on};
 use std::rc::Rc;
@@ -124,6 +125,9 @@ pub(crate) async fn may_propose(
 ) -> Result<bool, StoreError> {
     let other = found.filter(|found| found.head.write_id != draft.write_id());
     let mut allowed = rules.ask_permit(found.map(|found| found.head.clone())).await.map(|()| true);
+    if let (Err(StoreError::PreconditionFailed | StoreError::ConditionalConflict), Some(found)) = (&allowed, other) {
+        Box::pin(commit_if_in_doubt(operation, proposer, found)).await;
+    }
     if let (Ok(_), Some(found), Some(preserve)) = (&allowed, other, rules.preserve) {
         allowed = preserve(operation.clone(), found.head.clone(), found.holders).await;
     }
@@ -133,6 +137,17 @@ pub(crate) async fn may_propose(
     match allowed {
         Ok(is_newest) => Ok(is_newest),
         Err(reason) => Err(Box::pin(abandon(operation, proposer, draft, None, reason)).await),
+    }
+}
+
+/// After a conflict, the caller reads the key and tries again. If its reads miss the version that its prepares find, that would never end.
+/// The conflict stands if this fails.
+async fn commit_if_in_doubt(operation: &Rc<Operation>, proposer: &mut Proposer, found: &Found) {
+    if found.marked || count(found.accepted) >= operation.quorum.write() {
+        return;
+    }
+    if let Ok(proposal) = reproposal_of(operation, found, proposer.prepared()).await {
+        proposer.propose(proposal, 0, false).await;
     }
 }
 

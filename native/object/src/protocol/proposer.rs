@@ -126,6 +126,10 @@ impl Proposer {
             self.note_memory(*slot, state.backfilling);
         }
     }
+    /// The ballot of the last prepare.
+    pub fn prepared(&self) -> Ballot {
+        self.prepared
+    }
     /// Promises of the last prepare.
     pub fn answers(&self) -> &[(u8, KeyState)] {
         &self.answers
