@@ -95,7 +95,11 @@ test('the benchmark names a machine with little CPU time, and restarts no pod', 
   context.diagnostic(`${stderr}\n${stdout}`);
   assert.equal(code, 0);
   const report = JSON.parse(readFileSync(join(folder, 'report.json'), 'utf8')) as Report;
-  assert.deepEqual([report.tls, report.nodes.length, report.rows.length], [true, 4, 9]);
+  // Nodes relay uploads while the cluster counts a member as slow: docs/internals/direct.md, "Slow holders".
+  const relayed = report.skipped.filter(
+    ({ workload, transport, reason }) => workload === 'checkpoint' && transport === 'direct' && reason.includes('a node relayed the bytes'),
+  );
+  assert.deepEqual([report.tls, report.nodes.length, report.rows.length + relayed.length], [true, 4, 9]);
   assert.deepEqual([report.slowest.nodes[0]?.name, report.slowest.nodes[0]?.isOutlier], ['node-3', true]);
   assert.ok(report.rows.some(({ limit }) => limit.evidence.includes('node-3')));
   assert.ok(report.rows.every(({ limit }) => limit.resource !== 'slow drive'));

@@ -175,7 +175,7 @@ pub(crate) fn piece_bytes(session: &Session, total_bytes: u64, is_on_host: bool)
 pub(crate) fn note_relayed(session: &Session) {
     note_unavailable(
         session,
-        "a node relayed the bytes, as it does with encryption, byte limits, drives that are down, and uploads to a cache",
+        "a node relayed the bytes, as it does with encryption, byte limits, drives that are down or slow, and uploads to a cache",
     );
 }
 
