@@ -12,6 +12,7 @@ import { CertificateAuthority } from '../certificates.ts';
 import { type Finished, runProgram } from '../cluster/cluster.ts';
 import { type ControlPlane, startControlPlane } from '../kube/control-plane.ts';
 import { releaseFolder } from '../kube/images.ts';
+import { GATEWAY_MAC_ADDRESS } from '../kube/kubelet/pod-network.ts';
 import type { Service } from '../kube/service.ts';
 import { toolPath } from '../provision/kubernetes.mjs';
 import { pauseImage } from '../provision/node-tools.mjs';
@@ -57,7 +58,7 @@ async function serveRegistry(folder: string, authority: CertificateAuthority): P
 async function start(count: number): Promise<RealNodes> {
   const cgroup = process.env[CGROUP];
   if (cgroup === undefined) throw new Error('Nodes need a cgroup of their own: run these tests with npm test -- NAME');
-  const bridge = ['link add lan type bridge', `address add ${LAN.gateway}/24 dev lan`, 'link set lan up'];
+  const bridge = [`link add lan address ${GATEWAY_MAC_ADDRESS} type bridge`, `address add ${LAN.gateway}/24 dev lan`, 'link set lan up'];
   for (const words of bridge) await runProgram('ip', { args: words.split(' ') });
   await runProgram('sysctl', { args: ['-qw', 'net.ipv4.ip_forward=1'] });
   const folder = mkdtempSync(join(tmpdir(), 'nodes-'));

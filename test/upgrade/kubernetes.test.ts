@@ -13,7 +13,6 @@ import { LINK_MODES } from '../../node/text/link-options.ts';
 import type { BucketStatus } from '../../operator/api/bucket.ts';
 import { decodeData } from '../../operator/kube/secret-data.ts';
 import { version } from '../architecture/version-files.ts';
-import { runProgram } from '../cluster/cluster.ts';
 import { rawClient } from '../cluster/signed-request.ts';
 import { startControlPlane } from '../kube/control-plane.ts';
 import { GPU_AND_RDMA } from '../kube/fake-node.ts';
@@ -46,16 +45,6 @@ const LINKS = LINK_MODES.map((mode) => ({
 const BUCKETS = ['under-load', ...LINKS.map(({ bucket }) => bucket)];
 /** Between the rounds of a client. The old data plane is not optimized, and shares the CPU with the control plane. */
 const PAUSE_MS = 250;
-
-/**
- * A bridge without a MAC address of its own takes the lowest one of its ports. The operator's pod starts before the nodes are connected, so its
- * ARP entry for the gateway can become stale, and then it loses its Lease.
- */
-async function pinGatewayMacAddress({ network }: KubeCluster): Promise<void> {
-  const bridge = `pods${network.block.split('.').at(-1)}`;
-  const { code, stderr } = await runProgram('ip', { args: ['link', 'set', 'dev', bridge, 'address', '02:00:00:00:00:fe'] });
-  assert.equal(code, 0, stderr);
-}
 
 /** Returns when no pod of another operator is left. */
 async function installChart({ plane, namespace, runner }: KubeCluster, chart: string, tag: string): Promise<void> {
@@ -176,7 +165,6 @@ test(`a cluster of ${PREVIOUS_RELEASE} with 12 + 4, tenants, linked buckets and 
     drives: DRIVES.map((name) => `/mnt/openlake/${name}`),
     releases: { [previousVersion]: previousFolder },
   });
-  await pinGatewayMacAddress(cluster);
   // The test's own address on the network of the pods.
   const address = `${cluster.network.block}.254`;
   await using links = await startLinkedLoad(address);

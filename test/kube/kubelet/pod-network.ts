@@ -24,6 +24,11 @@ export type PodNetwork = AsyncDisposable & {
 /** The first address for Services, which the API server's certificate names. */
 const API_SERVICE = '10.0.0.1';
 const GATEWAY = 254;
+/**
+ * A bridge without a MAC address of its own takes the lowest one of its ports. A new port could then leave the ARP entries of running pods
+ * stale, for long enough that the operator loses its Lease.
+ */
+export const GATEWAY_MAC_ADDRESS = '02:00:00:00:00:fe';
 
 let networks = 0;
 
@@ -33,7 +38,8 @@ export async function startPodNetwork(server: URL): Promise<PodNetwork> {
   networks += 1;
   const number = networks;
   const [block, bridge] = [`198.18.${number}`, `pods${number}`];
-  await ip(`link add ${bridge} type bridge`, `address add ${block}.${GATEWAY}/24 dev ${bridge}`, `link set ${bridge} up`);
+  await ip(`link add ${bridge} address ${GATEWAY_MAC_ADDRESS} type bridge`);
+  await ip(`address add ${block}.${GATEWAY}/24 dev ${bridge}`, `link set ${bridge} up`);
   await ip(`address replace ${API_SERVICE}/32 dev lo`);
   const relay = net.createServer((client) => connectSockets(client, net.connect(Number(server.port), server.hostname)));
   relay.listen({ host: API_SERVICE, port: 0 });
