@@ -18,7 +18,7 @@ import { withProgress } from './progress.mjs';
 const workspace = dirname(fileURLToPath(import.meta.url));
 const run = promisify(execFile);
 
-/** The version that Cargo.toml asks for, such as 1.95. */
+/** The version that Cargo.toml asks for, such as 1.100. */
 function wantedVersion() {
   return /^rust-version = "([\d.]+)"/m.exec(readFileSync(join(workspace, 'Cargo.toml'), 'utf8'))[1];
 }
@@ -43,8 +43,7 @@ function platformName() {
 }
 
 async function download(url) {
-  // Node 26 can use the machine's proxy (HTTPS_PROXY); older versions connect directly.
-  http.setGlobalProxyFromEnv?.();
+  http.setGlobalProxyFromEnv();
   const answer = await fetch(url).catch((error) => {
     throw new Error(`${url} cannot be reached: ${error.cause?.message ?? error.message}`);
   });

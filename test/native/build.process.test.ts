@@ -17,7 +17,7 @@ function withCargo(context: TestContext, commands: string): { readonly folder: s
   const library = join(folder, 'libopenlake_addon.so');
   const artifact = JSON.stringify({ reason: 'compiler-artifact', target: { name: 'openlake_addon' }, filenames: [library] });
   const cargo = `#!/bin/sh
-[ "$1" = build ] || { echo 'cargo 1.95.0'; exit; }
+[ "$1" = build ] || { echo 'cargo 1.100.0'; exit; }
 while [ "$1" != --profile ]; do shift; done
 library='${library}'
 mkdir -p "$CARGO_TARGET_DIR/$2"

@@ -5,8 +5,8 @@ runs:
   steps:
     - uses: actions/setup-node@v6
       with:
-        node-version: 24
+        node-version: 26
         package-manager-cache: false
-    - uses: dtolnay/rust-toolchain@1.95.0
+    - uses: dtolnay/rust-toolchain@1.100.1
       with:
         components: clippy, rustfmt

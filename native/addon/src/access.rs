@@ -50,7 +50,11 @@ pub struct Decision {
 }
 
 fn pairs(flat: &[String]) -> Vec<(String, String)> {
-    flat.chunks_exact(2).map(|pair| (pair[0].clone(), pair[1].clone())).collect()
+    flat.as_chunks::<2>()
+        .0
+        .iter()
+        .map(|pair| (pair[0].clone(), pair[1].clone()))
+        .collect()
 }
 
 impl From<AccessTerms> for openlake_http::AccessTerms {

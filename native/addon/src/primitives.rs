@@ -142,7 +142,7 @@ pub async fn replace_tags(serving: Serving, place: ObjectPlace, RawTagChange { t
         if expected.as_ref().is_some_and(|expected| !current.eq(expected)) {
             return Err(StoreError::PreconditionFailed);
         }
-        metadata.set_tags(tags.chunks_exact(2).map(|pair| (pair[0].as_str(), pair[1].as_str())));
+        metadata.set_tags(tags.as_chunks::<2>().0.iter().map(|pair| (pair[0].as_str(), pair[1].as_str())));
         Ok(())
     };
     let info = serving.storage.change_metadata(bucket, &place.key, place.version, &change).await?;

@@ -39,6 +39,10 @@
 //! All calls are made on the runtime (core) that owns the drive; each is decided atomically per key, and acknowledged only when a power cut
 //! can no longer undo it.
 
+#![expect(
+    clippy::result_large_err,
+    reason = "a refusal is the `Answer` that is sent, and a box would allocate for each"
+)]
 #![forbid(unsafe_code)]
 
 mod acceptor;

@@ -178,7 +178,7 @@ fn parts_are_encrypted_as_their_upload_was_begun() {
                 // The key must come exactly if the upload was begun with one.
                 for wrong in [
                     (!is_customers).then(|| customer.clone()),
-                    Some(CustomerKey([8; 32])).filter(|_| is_customers),
+                    is_customers.then_some(CustomerKey([8; 32])),
                     None,
                 ] {
                     if wrong.is_none() && !is_customers {

@@ -43,7 +43,7 @@ pub(crate) async fn list(bucket: &S3Bucket, prefix: &str, after: &str, limit: us
     let limit = limit.clamp(1, MAX_KEYS);
     let wanted = Wanted {
         prefix: &whole_prefix,
-        start_after: Some(whole_after.as_str()).filter(|_| !after.is_empty() && after >= prefix),
+        start_after: (!after.is_empty() && after >= prefix).then_some(whole_after.as_str()),
         skipped: None,
         limit,
     };

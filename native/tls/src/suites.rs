@@ -20,6 +20,10 @@ const BEFORE_SESSION_ID_BYTES: usize = 5 + 4 + 2 + 32;
 
 /// The cryptography of every client and server.
 pub fn provider() -> Arc<CryptoProvider> {
+    #[expect(
+        deprecated,
+        reason = "ring has no post-quantum key exchange, but also encrypts objects and RDMA regions"
+    )]
     let mut provider = ring::default_provider();
     provider.cipher_suites.sort_by_key(|suite| !AES_128.contains(&suite.suite()));
     Arc::new(provider)
@@ -83,7 +87,7 @@ mod tests {
     fn hello(suites: &[SupportedCipherSuite]) -> Vec<u8> {
         let provider = Arc::new(CryptoProvider {
             cipher_suites: suites.to_vec(),
-            ..ring::default_provider()
+            ..CryptoProvider::clone(&provider())
         });
         let builder = ClientConfig::builder_with_provider(provider).with_protocol_versions(&[&TLS13]);
         let builder = builder.expect("a known version").with_root_certificates(RootCertStore::empty());

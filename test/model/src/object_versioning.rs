@@ -323,7 +323,7 @@ fn remove(state: &mut State, process: &mut Process, version: u8, bug: Bug) {
             state.newest = Newest {
                 version: process.next_older,
                 ballot: process.ballot,
-                removed: Some(version).filter(|_| bug != Bug::NoNote),
+                removed: (bug != Bug::NoNote).then_some(version),
             };
             process.step = 8;
         }

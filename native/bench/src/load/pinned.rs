@@ -3,7 +3,7 @@
 use openlake_client::CaBundle;
 use openlake_codec::sign::digest;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::crypto::{WebPkiSupportedAlgorithms, ring, verify_tls12_signature, verify_tls13_signature};
+use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{CertificateError, DigitallySignedStruct, Error, SignatureScheme};
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use std::sync::Arc;
 pub fn trust(digests: &[String]) -> Result<Option<CaBundle>, String> {
     let pinned = Pinned {
         digests: digests.to_vec(),
-        algorithms: ring::default_provider().signature_verification_algorithms,
+        algorithms: openlake_tls::provider().signature_verification_algorithms,
     };
     (!digests.is_empty()).then(|| CaBundle::with_verifier(Arc::new(pinned))).transpose()
 }

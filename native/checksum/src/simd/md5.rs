@@ -229,9 +229,9 @@ impl<'a, W: Register, const LANES: usize, const CHAINS: usize, const TERNARY: bo
     /// Returns the states to `lanes`.
     #[inline(always)]
     pub(super) fn store(&self, lanes: &mut [Lane<'_>]) {
-        for chain in 0..CHAINS {
+        for (chain, state) in self.states.iter().enumerate() {
             let mut rows = [[0; 16]; 4];
-            for (row, register) in rows.iter_mut().zip(self.states[chain]) {
+            for (row, register) in rows.iter_mut().zip(*state) {
                 register.to_lanes(row);
             }
             for (number, lane) in lanes.iter_mut().skip(chain * LANES).take(LANES).enumerate() {

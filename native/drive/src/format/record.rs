@@ -209,7 +209,7 @@ impl<'bytes> StoredRecord<'bytes> {
             ballot,
             write_id,
             origin,
-            base: Some(base).filter(|_| has(HAS_BASE)),
+            base: has(HAS_BASE).then_some(base),
             kind: if kind == RecordType::Delete { Kind::Tombstone } else { Kind::Data },
             unconditional: has(UNCONDITIONAL),
             size,

@@ -145,7 +145,7 @@ proptest! {
         prop_assert_eq!(decode_state_record(&bytes), Some(state));
         let (sequence, clean, start, log_start_generation, generation, last_sequence) = numbers;
         let manifest = ManifestPlace { extents: vec![Extent { segment: next, first: 7, granules: 9 }; 40], length: generation | 1, crc: start };
-        let manifest = Some(manifest).filter(|_| !clean);
+        let manifest = (!clean).then_some(manifest);
         let root = Root { sequence, clean, rebuild: !clean, restored: clean, log_start: Place(start), log_start_generation, last_sequence, state, manifest };
         let page = root.encode(9);
         prop_assert_eq!(Root::decode(&page, 9), Some(root));

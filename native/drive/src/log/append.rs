@@ -120,7 +120,7 @@ impl<E> Log<E> {
     /// Segments that the log will use next, in order, but for one that it is about to enter.
     pub fn segments_ahead(&self) -> impl Iterator<Item = u32> {
         let far = (self.segment_bytes - self.head.offset) as usize > 2 * self.limit_bytes;
-        Some(self.head.next).filter(|_| far).into_iter().chain(self.ready.iter().copied())
+        far.then_some(self.head.next).into_iter().chain(self.ready.iter().copied())
     }
     /// Keeps the log out of a segment ahead while zeros are written to it; false when the log has reached it.
     pub fn begin_zeroing(&mut self, segment: u32) -> bool {

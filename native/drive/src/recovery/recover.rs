@@ -212,7 +212,7 @@ async fn scan_special(parts: &Rc<Parts>, runs: &[Rc<Run>]) -> Result<Vec<Key>, S
                 parts.volume.extents().restore_shares(shares);
             }
             Some(SpecialKey::Bitmap(segment)) => {
-                let words = value.chunks_exact(8).filter_map(|word| word.first_chunk());
+                let words = value.as_chunks::<8>().0.iter();
                 let words = words.map(|word| u64::from_le_bytes(*word)).collect();
                 if !parts.volume.space_mut().restore_bitmap(&BitmapImage { segment, words }) {
                     return Err(format!("the bitmap of segment {segment} is inconsistent with the segment's state"));

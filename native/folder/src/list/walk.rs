@@ -148,7 +148,7 @@ fn is_file(folder: &Entry, name: &[u8]) -> bool {
 fn subfolder(folder: &Entry, name: &[u8], path_bytes: usize) -> io::Result<Option<Entry>> {
     match folder.folder(name) {
         Err(error) if is_absent(&error) || error.kind() == io::ErrorKind::PermissionDenied => Ok(None),
-        below => Ok(Some(below?).filter(|_| path_bytes <= KEY_BYTES)),
+        below => Ok((path_bytes <= KEY_BYTES).then_some(below?)),
     }
 }
 

@@ -9,7 +9,7 @@ use crate::request::copy_source::CopySource;
 use crate::request::route::Operation;
 use crate::request::{Request, described_object, version_id};
 use openlake_object::VersionId;
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 use std::borrow::Cow;
 
 /// One action on a bucket or an object.
@@ -38,7 +38,7 @@ pub(crate) enum Scope<'r> {
 }
 
 /// Most requests have one.
-pub(crate) type Needs<'r> = SmallVec<[Need<'r>; 1]>;
+pub(crate) type Needs<'r> = SmallVec<Need<'r>, 1>;
 
 impl<'r> Need<'r> {
     /// On the bucket or object in the request's URL.
@@ -93,7 +93,7 @@ pub(crate) fn needs_of<'q>(request: &'q Request<'_>) -> Needs<'q> {
     let Some(action) = action_of(request) else { return Needs::new() };
     let need = |action| Need::on_target(request, action, Scope::Request);
     let fields = &request.fields;
-    let mut needs: Needs<'q> = smallvec![need(action)];
+    let mut needs: Needs<'q> = SmallVec::from([need(action)]);
     // Most requests are reads, which need no more.
     if matches!(request.operation, Operation::GetObject { .. } | Operation::HeadObject { .. }) {
         return needs;

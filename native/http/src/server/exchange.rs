@@ -276,13 +276,13 @@ pub(super) fn refusal<O: Objects>(
 }
 
 /// The header lines that every reply of this connection has.
-pub(super) fn common_lines<O: Objects>(state: &ServerState<O>, id: &str, close: bool) -> SmallVec<[u8; 128]> {
-    let mut common = SmallVec::from_slice(&state.common_lines());
-    common.extend_from_slice(b"x-amz-request-id: ");
-    common.extend_from_slice(id.as_bytes());
-    common.extend_from_slice(b"\r\n");
+pub(super) fn common_lines<O: Objects>(state: &ServerState<O>, id: &str, close: bool) -> SmallVec<u8, 128> {
+    let mut common = SmallVec::from(&state.common_lines()[..]);
+    common.extend(b"x-amz-request-id: ");
+    common.extend(id.as_bytes());
+    common.extend(b"\r\n");
     if close {
-        common.extend_from_slice(b"connection: close\r\n");
+        common.extend(b"connection: close\r\n");
     }
     common
 }

@@ -29,7 +29,7 @@ impl LogLimit {
     }
     /// Whether a line may be written at `now`; if so, how many were left out before it.
     fn admit(&self, now: Instant) -> Option<u64> {
-        let admitted = self.used_until.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |until| {
+        let admitted = self.used_until.try_update(Ordering::Relaxed, Ordering::Relaxed, |until| {
             let until = Instant(until).max(now.before(EVERY * (AT_ONCE - 1)));
             (until <= now).then(|| until.after(EVERY).0)
         });

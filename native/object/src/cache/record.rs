@@ -65,7 +65,7 @@ async fn send_next_read(coordinator: Rc<Coordinator>, set: u32, terms: Terms) {
         let position = reads.iter().position(|read| read.set == set && read.terms == terms);
         position.map(|position| reads.swap_remove(position).waiters).unwrap_or_default()
     };
-    let terms = Some(terms).filter(|_| !is_on(Mutation::CacheUnfenced));
+    let terms = (!is_on(Mutation::CacheUnfenced)).then_some(terms);
     let result = match Operation::of_set(&coordinator, cache_key(set), terms, set) {
         Ok(operation) => read(&operation).await.map_err(|error| not_admitted(&operation, error)),
         Err(error) => Err(NotAdmitted::Unknown(error)),

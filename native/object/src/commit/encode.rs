@@ -78,8 +78,8 @@ pub(crate) fn with_parity(operation: &Operation, coding: Coding, mut blocks: Vec
     let mut parity = AlignedBuffer::with_stale_capacity(span * usize::from(coding.parity));
     parity.set_len(span * usize::from(coding.parity));
     {
-        let data: SmallVec<[&[u8]; 16]> = blocks.iter().map(|block| &block[..]).collect();
-        let mut rows: SmallVec<[&mut [u8]; 8]> = parity.as_mut_slice().chunks_mut(span.max(1)).collect();
+        let data: SmallVec<&[u8], 16> = blocks.iter().map(|block| &block[..]).collect();
+        let mut rows: SmallVec<&mut [u8], 8> = parity.as_mut_slice().chunks_mut(span.max(1)).collect();
         let code = operation.coordinator.code(coding.data, coding.parity)?;
         code.encode(&data, &mut rows)
             .map_err(|error| operation.unavailable(&format!("encode: {error:?}")))?;

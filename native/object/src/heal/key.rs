@@ -79,7 +79,7 @@ impl Healer {
             };
             let finding = {
                 let states = answers.iter().map(|(slot, state)| (*slot, state));
-                let states: SmallVec<[(u8, &KeyState); 16]> = states.chain([(self.context.slot.slot, &own)]).collect();
+                let states: SmallVec<(u8, &KeyState), 16> = states.chain([(self.context.slot.slot, &own)]).collect();
                 evaluate(operation.quorum, states.as_slice())
             };
             let found = match finding {

@@ -89,7 +89,12 @@ impl Manifest {
     }
     fn put_page_headers(&self, entries: &mut [u8]) {
         let mut start = 0u64;
-        for (page, parts) in entries.chunks_exact_mut(PAGE_BYTES).zip(self.parts.chunks(PAGE_PARTS)) {
+        for (page, parts) in entries
+            .as_chunks_mut::<PAGE_BYTES>()
+            .0
+            .iter_mut()
+            .zip(self.parts.chunks(PAGE_PARTS))
+        {
             let header = [&start.to_le_bytes()[..], &self.upload[..]].concat();
             for (entry, piece) in page.chunks_mut(ENTRY_BYTES).zip(header.chunks(SPARE.len())) {
                 entry[SPARE].copy_from_slice(piece);
@@ -105,7 +110,7 @@ impl Manifest {
         if header.first() != Some(&VERSION) || rest.len() != count.checked_mul(ENTRY_BYTES)? {
             return None;
         }
-        let parts: Option<Vec<ManifestPart>> = rest.chunks_exact(ENTRY_BYTES).map(decode_part).collect();
+        let parts: Option<Vec<ManifestPart>> = rest.as_chunks::<ENTRY_BYTES>().0.iter().map(decode_part).collect();
         Some(Manifest {
             upload: *upload,
             parts: parts?,
@@ -131,7 +136,7 @@ impl Manifest {
 impl Excerpt {
     /// Decodes the bytes that [`page_bytes`] names. `None`: they have no header.
     pub fn of_page(bytes: &[u8]) -> Option<Excerpt> {
-        let entries = bytes.chunks_exact(ENTRY_BYTES);
+        let entries = bytes.as_chunks::<ENTRY_BYTES>().0.iter();
         let header: Vec<u8> = entries.clone().take(4).flat_map(|entry| &entry[SPARE]).copied().collect();
         let (start, upload) = header.split_first_chunk::<8>()?;
         // An upload id begins with its time, so it is never zero.
@@ -179,7 +184,7 @@ fn end_of(start: u64, parts: &[ManifestPart]) -> u64 {
     parts.iter().fold(start, |end, part| end.saturating_add(part.size))
 }
 
-fn decode_part(entry: &[u8]) -> Option<ManifestPart> {
+fn decode_part(entry: &[u8; ENTRY_BYTES]) -> Option<ManifestPart> {
     Some(ManifestPart {
         number: u16::from_le_bytes(entry.get(..2)?.try_into().ok()?),
         size: u64::from_le_bytes(entry.get(8..16)?.try_into().ok()?),

@@ -41,7 +41,7 @@ struct Reply {
 pub(crate) struct Proposer {
     operation: Rc<Operation>,
     min_ballot: Ballot,
-    rounds: SmallVec<[Round; 1]>,
+    rounds: SmallVec<Round, 1>,
     answers: Vec<(u8, KeyState)>,
     prepared: Ballot,
     guard: Option<PrepareGuard>,

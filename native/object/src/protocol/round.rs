@@ -5,7 +5,7 @@ use crate::protocol::proposal::Proposal;
 use crate::set::slot_mask::{SlotMask, bit, count};
 use openlake_drive::mutation::{Mutation, is_on};
 use openlake_drive::{Ballot, KeyState};
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 /// After this many unanswered attempts, a slot is no longer expected to answer.
 const STRUGGLING_AFTER: u8 = 3;
@@ -27,7 +27,7 @@ pub(crate) struct Round {
     unresolved: SlotMask,
     pub flipped: SlotMask,
     targets: SlotMask,
-    tries: SmallVec<[u8; 16]>,
+    tries: SmallVec<u8, 16>,
 }
 
 /// The state of a round.
@@ -60,7 +60,7 @@ impl Round {
             unresolved: 0,
             flipped: 0,
             targets,
-            tries: smallvec![0; slots],
+            tries: smallvec::from_elem(0, slots),
         }
     }
     pub fn ballot(&self) -> Ballot {

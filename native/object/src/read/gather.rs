@@ -18,12 +18,12 @@ pub(crate) const STRAGGLER_FACTOR: u32 = 4;
 pub(crate) struct Gather {
     pub operation: Rc<Operation>,
     want: Want,
-    pub answers: SmallVec<[(u8, KeyState); 2]>,
+    pub answers: SmallVec<(u8, KeyState), 2>,
     pub shards: Vec<(u8, ShardBytes)>,
     asked: SlotMask,
     heard: SlotMask,
     /// Answers that came at once, and were not looked at yet.
-    at_hand: SmallVec<[(u8, Answer); 2]>,
+    at_hand: SmallVec<(u8, Answer), 2>,
     pending: Fetches,
 }
 

@@ -18,7 +18,7 @@ use std::rc::Rc;
 /// What the drives have answered for one name.
 #[derive(Default)]
 struct Answers {
-    states: SmallVec<[(u8, KeyState); 3]>,
+    states: SmallVec<(u8, KeyState), 3>,
     shards: Vec<(u8, ShardBytes)>,
     needs_single_read: bool,
 }

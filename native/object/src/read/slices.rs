@@ -14,7 +14,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 /// The slices that hold some payload bytes, in order, each with its slot.
-pub(crate) type SlicePlan = SmallVec<[(u8, Slice); 2]>;
+pub(crate) type SlicePlan = SmallVec<(u8, Slice), 2>;
 
 pub(crate) fn plan_slices(geometry: &Geometry, bytes: Range<u64>) -> SlicePlan {
     let (mut plan, mut at) = (SlicePlan::new(), bytes.start);
@@ -66,12 +66,12 @@ pub(crate) struct Slices {
 pub(crate) struct SliceRequests {
     operation: Rc<Operation>,
     pending: Fetches,
-    at_hand: SmallVec<[(u8, Answer); 2]>,
+    at_hand: SmallVec<(u8, Answer), 2>,
     /// The slot of each request that has no answer yet, and whether it wants bytes.
-    open: SmallVec<[(u8, bool); 4]>,
+    open: SmallVec<(u8, bool), 4>,
     pub asked: SlotMask,
     /// One for each slot that has answered.
-    pub states: SmallVec<[(u8, KeyState); 4]>,
+    pub states: SmallVec<(u8, KeyState), 4>,
     pub slices: Slices,
 }
 
@@ -238,7 +238,7 @@ impl Slices {
     /// Payload bytes of a version. `None`: they have to be read as blocks, without the `unusable` slots.
     pub async fn read(&mut self, operation: &Rc<Operation>, head: &Head, bytes: Range<u64>) -> Option<Vec<Bytes>> {
         let plan = plan_slices(&geometry_of(head.coding, head.payload_size), bytes);
-        let mut pieces: SmallVec<[Option<Bytes>; 2]> = plan.iter().map(|wanted| self.piece(operation, head, *wanted)).collect();
+        let mut pieces: SmallVec<Option<Bytes>, 2> = plan.iter().map(|wanted| self.piece(operation, head, *wanted)).collect();
         let lacking = plan.iter().zip(&pieces).filter(|(_, piece)| piece.is_none());
         let missing: SlicePlan = lacking.map(|(wanted, _)| *wanted).collect();
         if !missing.is_empty() && Box::pin(self.complete(operation, &missing)).await {

@@ -9,17 +9,17 @@ use bytes::Bytes;
 use openlake_drive::{Answer, Block, Request, ShardBytes};
 use openlake_io::AlignedBuffer;
 use openlake_peer::CallError;
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 use std::ops::Range;
 
 /// Blocks of one stripe with their slots.
-pub(crate) type Blocks = SmallVec<[(u8, Bytes); 4]>;
+pub(crate) type Blocks = SmallVec<(u8, Bytes), 4>;
 
 /// Requests for one stripe, and their results.
 #[derive(Default)]
 struct Stripe {
     index: u64,
-    have: SmallVec<[Option<Bytes>; 4]>,
+    have: SmallVec<Option<Bytes>, 4>,
     asked: SlotMask,
     /// Slots that took too long. They may still answer.
     late: SlotMask,
@@ -73,7 +73,7 @@ impl Version {
 
     /// The stripe with the blocks that are known without asking: those that came before, and empty ones.
     fn start(&self, index: u64, ahead: &[(u8, ShardBytes)]) -> Stripe {
-        let mut have: SmallVec<[Option<Bytes>; 4]> = smallvec![None; self.geometry.slots()];
+        let mut have: SmallVec<Option<Bytes>, 4> = smallvec::from_elem(None, self.geometry.slots());
         for (slot, held) in have.iter_mut().enumerate() {
             if !self.head.coding.replicated && self.geometry.block_length(slot, index) == 0 {
                 *held = Some(Bytes::new());
@@ -181,7 +181,7 @@ impl Version {
 
     /// The wanted blocks, if they have come or can be reconstructed.
     fn finished(&self, stripe: &Stripe, wanted: SlotMask, needed: usize) -> Result<Option<Blocks>, ReadError> {
-        let wanted: SmallVec<[u8; 16]> = (0..self.geometry.slots() as u8).filter(|slot| wanted & bit(*slot) != 0).collect();
+        let wanted: SmallVec<u8, 16> = (0..self.geometry.slots() as u8).filter(|slot| wanted & bit(*slot) != 0).collect();
         let held: Option<Blocks> = wanted
             .iter()
             .map(|slot| stripe.have.get(usize::from(*slot))?.clone().map(|bytes| (*slot, bytes)))
@@ -189,7 +189,7 @@ impl Version {
         if held.is_some() {
             return Ok(held);
         }
-        let present: SmallVec<[(u8, &[u8]); 8]> = (0u8..)
+        let present: SmallVec<(u8, &[u8]), 8> = (0u8..)
             .zip(&stripe.have)
             .filter_map(|(slot, bytes)| bytes.as_ref().map(|bytes| (slot, &bytes[..])))
             .take(needed)

@@ -9,7 +9,7 @@ use std::task::Poll;
 ///
 /// Every wake polls all of them. For the few calls of one set that is cheaper than `FuturesUnordered`, which allocates twice for itself and
 /// once for each call, and wakes its task again after the first poll.
-pub(crate) struct Calls<Reply>(SmallVec<[LocalBoxFuture<'static, Reply>; 4]>);
+pub(crate) struct Calls<Reply>(SmallVec<LocalBoxFuture<'static, Reply>, 4>);
 
 impl<Reply> Default for Calls<Reply> {
     fn default() -> Self {

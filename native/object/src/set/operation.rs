@@ -219,7 +219,7 @@ impl Operation {
         let delays = sound.map(|slot| self.coordinator.slots.hedge_after(self.slot_id(slot)));
         let mut delay = delays.clone().max().unwrap_or_default();
         if delay > USUAL_PAUSE {
-            let mut delays: SmallVec<[Duration; 16]> = delays.collect();
+            let mut delays: SmallVec<Duration, 16> = delays.collect();
             delays.sort_unstable();
             let of_needed = delays.get(self.quorum.read_data() - 1).copied().unwrap_or(delay);
             delay = delay.min(USUAL_PAUSE.max(of_needed * 2));

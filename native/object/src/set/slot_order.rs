@@ -5,7 +5,7 @@ use crate::set::slot_mask::{SlotMask, bit};
 use openlake_peer::SlotPlace;
 use smallvec::SmallVec;
 
-type SlotOrder = SmallVec<[u8; 16]>;
+type SlotOrder = SmallVec<u8, 16>;
 
 /// All slots, in the order to ask them for heads or pages, which any slot has: each is first in turn.
 pub(crate) fn quorum_order(operation: &Operation) -> SlotOrder {
@@ -108,7 +108,7 @@ pub(crate) fn likeliest_first(operation: &Operation, slots: impl Iterator<Item =
 
 /// Slots sorted by rank, and otherwise as they come. All callers sort the same type, so that sorting is compiled once.
 fn by_rank(slots: impl Iterator<Item = u8>, rank: impl Fn(u8) -> u8) -> SlotOrder {
-    let mut ranked: SmallVec<[(u8, u8); 16]> = slots.map(|slot| (rank(slot), slot)).collect();
+    let mut ranked: SmallVec<(u8, u8), 16> = slots.map(|slot| (rank(slot), slot)).collect();
     ranked.sort_by_key(|(rank, _)| *rank);
     ranked.into_iter().map(|(_, slot)| slot).collect()
 }

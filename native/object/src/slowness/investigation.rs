@@ -91,7 +91,7 @@ impl Investigation<'_> {
         let mut bytes = AlignedBuffer::with_stale_capacity(1 << BLOCK_SHIFT);
         bytes.set_len(1 << BLOCK_SHIFT);
         let mut word = self.coordinator.runtime.now().0 | 1;
-        for chunk in bytes.as_mut_slice().chunks_exact_mut(8) {
+        for chunk in bytes.as_mut_slice().as_chunks_mut::<8>().0 {
             word = word.wrapping_mul(0x9e37_79b9_7f4a_7c15).rotate_left(31) | 1;
             chunk.copy_from_slice(&word.to_le_bytes());
         }

@@ -235,7 +235,7 @@ impl Acceptor {
                 limit,
                 shows,
             } => {
-                let listing = Some((&delimiter, shows == openlake_drive::Shows::Markers)).filter(|_| !self.is_release_0_1);
+                let listing = (!self.is_release_0_1).then_some((&delimiter, shows == openlake_drive::Shows::Markers));
                 self.scan(bucket, space, &prefix, from, limit as usize, listing)
             }
         }

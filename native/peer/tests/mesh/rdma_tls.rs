@@ -78,7 +78,7 @@ fn tapped_world(newest: u8, allows_plaintext: bool) -> (World, Rc<Wiretap>) {
 
 /// The test data are runs of one byte.
 fn has_plaintext(bytes: &Bytes) -> bool {
-    bytes.chunks_exact(16).any(|run| run.iter().all(|byte| *byte == run[0]))
+    bytes.as_chunks::<16>().0.iter().any(|run| run.iter().all(|byte| *byte == run[0]))
 }
 
 #[test]

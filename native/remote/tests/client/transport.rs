@@ -18,7 +18,8 @@ pub fn serve_tls(bench: &Bench) -> String {
     );
     params.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
     let certificate = params.self_signed(&key).unwrap();
-    let builder = rustls::ServerConfig::builder().with_no_client_auth();
+    let builder = rustls::ServerConfig::builder_with_provider(openlake_tls::provider());
+    let builder = builder.with_safe_default_protocol_versions().unwrap().with_no_client_auth();
     let config = builder.with_single_cert(
         vec![certificate.der().clone()],
         PrivatePkcs8KeyDer::from(key.serialize_der()).into(),

@@ -87,9 +87,7 @@ impl Load {
         site.upload(load.core(2), &load.index, Duration::ZERO).await;
         site.put(load.core(3), &load.probe).await;
         join_all((4..).zip(&load.dataset).map(|(turn, shard)| site.put(load.core(turn), shard))).await;
-        site.observer
-            .slow_node
-            .set(Some(load.holders[0]).filter(|_| reference.slow.is_none()));
+        site.observer.slow_node.set(reference.slow.is_none().then_some(load.holders[0]));
         load
     }
 

@@ -99,7 +99,7 @@ pub fn root(random: &mut Random) -> Vec<u8> {
         log_start_generation: random.number(),
         last_sequence: random.number(),
         state: random.state(),
-        manifest: Some(place).filter(|_| !random.one_in(3)),
+        manifest: (!random.one_in(3)).then_some(place),
     };
     root.encode(SALT).to_vec()
 }
@@ -270,7 +270,7 @@ pub fn segment_open(random: &mut Random) -> Vec<u8> {
         last_sequence: random.number(),
         last_crc: random.bits(),
     };
-    let predecessor = Some(predecessor).filter(|_| !random.one_in(3));
+    let predecessor = (!random.one_in(3)).then_some(predecessor);
     let mut bytes = vec![0; 96];
     SegmentOpen {
         next: random.number() as u32,

@@ -205,7 +205,7 @@ fn bitmap(bytes: &[u8]) -> bool {
     let Some((segment, words)) = bytes.split_first_chunk::<4>() else {
         return false;
     };
-    let words = words.chunks_exact(8).filter_map(|word| word.first_chunk());
+    let words = words.as_chunks::<8>().0.iter();
     let words = words.map(|word| u64::from_le_bytes(*word)).collect();
     let geometry = Geometry::for_capacity(4 << 20, Some(256 << 10)).expect("sixteen segments");
     let mut space = Space::new(geometry, 16);

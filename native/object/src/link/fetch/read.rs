@@ -303,10 +303,7 @@ impl Reader {
         }
         let end = if is_whole { self.end } else { self.check_end };
         let range = first..end.min(self.next_cached(first).unwrap_or(end));
-        let download = async || {
-            link.download(&self.key, &self.head, Some(range.clone()).filter(|_| !is_whole))
-                .await
-        };
+        let download = async || link.download(&self.key, &self.head, (!is_whole).then_some(range.clone())).await;
         let download = link.context.retrying(download).await?;
         if is_whole {
             let check = Box::pin(Check::of_object(link, &self.key, &self.head, &download.object)).await?;

@@ -41,7 +41,7 @@ impl Link {
         let (most, before) = (self.remote().await?.max_requests(), (progress.objects, progress.count));
         self.window.set_most(most);
         // The reason of a held import outranks that of a skipped key.
-        let hold = Some(progress.refusal.clone()).filter(|_| progress.tally.losses() > 0);
+        let hold = (progress.tally.losses() > 0).then_some(progress.refusal.clone());
         let runtime = &self.coordinator().runtime;
         let warmed = runtime.timeout(STEP, Box::pin(self.warm_all(prefix, most, progress))).await;
         if let Some(hold) = hold {
