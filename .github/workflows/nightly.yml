@@ -15,7 +15,7 @@ jobs:
     timeout-minutes: 360
     container:
       # The tests need root, Go and Debian's packages, and create namespaces, cgroups and loop devices.
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init --cgroupns host
       volumes:
         # An overlay filesystem cannot hold drives or other overlays.

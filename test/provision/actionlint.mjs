@@ -1,4 +1,4 @@
-/** Installs the linter of GitHub workflows. Plain JavaScript, because the machine's own Node may be as old as 20. */
+/** Installs the linter of GitHub workflows. */
 import { fileURLToPath } from 'node:url';
 import { condaProgram } from './conda-program.mjs';
 

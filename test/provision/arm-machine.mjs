@@ -1,6 +1,6 @@
 /**
  * What an arm64 virtual machine needs besides the node image: programs, and a kernel with 64 KiB pages. Debian has no such kernel, so a
- * minimal one is compiled from its source. Plain JavaScript, because the machine's own Node may be as old as 20.
+ * minimal one is compiled from its source.
  */
 import { existsSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';

@@ -7,8 +7,6 @@
  *     builder   nodejs with cargo, rustc and a linker   BUILD_BASE
  *
  * Each is an index of an amd64 and an arm64 image. The arm64 builder has no compilers, because a release brings its data plane.
- *
- * Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';

@@ -1,4 +1,4 @@
-/** Builds the client of the benchmark's small requests. Plain JavaScript, because the machine's own Node may be as old as 20. */
+/** Builds the client of the benchmark's small requests. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -1,6 +1,5 @@
 /**
  * Installs MinIO, which `npm run bench` compares against, and its client s5cmd from conda-forge, in the cache outside the repository.
- * Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -1,4 +1,4 @@
-/** The directory for downloads and builds, which all checkouts share. Plain JavaScript, because the machine's own Node may be as old as 20. */
+/** The directory for downloads and builds, which all checkouts share. */
 import { createHash } from 'node:crypto';
 import { homedir } from 'node:os';
 import { join } from 'node:path';

@@ -1,7 +1,4 @@
-/**
- * Builds the parts of cert-manager that the Kubernetes tests use, with a custom entry point.
- * Plain JavaScript, because the machine's own Node may be as old as 20.
- */
+/** Builds the parts of cert-manager that the Kubernetes tests use, with a custom entry point. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -1,4 +1,4 @@
-/** A program from conda-forge, in the cache outside the repository. Plain JavaScript, because the machine's own Node may be as old as 20. */
+/** A program from conda-forge, in the cache outside the repository. */
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { cachedFolder } from './cache.mjs';

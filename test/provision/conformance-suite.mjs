@@ -1,7 +1,4 @@
-/**
- * Builds test/conformance: the S3 conformance suite from the Go module of the Versity S3 Gateway, with a custom entry point.
- * Plain JavaScript, because the machine's own Node may be as old as 20.
- */
+/** Builds test/conformance: the S3 conformance suite from the Go module of the Versity S3 Gateway, with a custom entry point. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -1,7 +1,4 @@
-/**
- * Installs a build of vLLM that serves on a CPU, and LMCache, into a cached environment of their own, and SGLang beside it.
- * Plain JavaScript, because the machine's own Node may be as old as 20.
- */
+/** Installs a build of vLLM that serves on a CPU, and LMCache, into a cached environment of their own, and SGLang beside it. */
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -1,4 +1,4 @@
-/** Packages of another release or architecture of Debian. Plain JavaScript, because the machine's own Node may be as old as 20. */
+/** Packages of another release or architecture of Debian. */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,6 +1,6 @@
 /**
  * Builds the controllers of Argo CD and Flux, which neither Debian nor conda-forge has. Their modules have `replace` directives, so each is
- * built in a copy. Plain JavaScript, because the machine's own Node may be as old as 20.
+ * built in a copy.
  */
 import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

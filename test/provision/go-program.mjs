@@ -1,7 +1,6 @@
 /**
  * Compiles a Go program, from the tests or from a module, into the cache outside the repository. No go.mod is checked in: Go's minimal
  * version selection makes the build reproducible from the listed module versions.
- * Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 
 import { spawnSync } from 'node:child_process';

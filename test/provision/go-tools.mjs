@@ -1,7 +1,6 @@
 /**
  * Builds tools from their Go modules, at the versions that go.mod pins: kubeconform, and for the tests on real nodes a newer Kubernetes than
  * conda-forge has. Binaries are cached outside the repository by the hash of go.mod and go.sum, so they are rebuilt only when a version changes.
- * Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';

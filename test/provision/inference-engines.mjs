@@ -1,7 +1,4 @@
-/**
- * Installs the released packages of vLLM, SGLang and LMCache into a cached folder, for the interpreter of python-package.mjs.
- * Plain JavaScript, because the machine's own Node may be as old as 20.
- */
+/** Installs the released packages of vLLM, SGLang and LMCache into a cached folder, for the interpreter of python-package.mjs. */
 import { existsSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -1,7 +1,4 @@
-/**
- * Updates an installed Python package from its sources, while its compiled extension is current. Plain JavaScript, because the machine's own
- * Node may be as old as 20.
- */
+/** Updates an installed Python package from its sources, while its compiled extension is current. */
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 

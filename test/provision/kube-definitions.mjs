@@ -1,6 +1,6 @@
 /**
  * Extracts the CRDs of third-party resources that the product creates or the manual shows from their upstream Go modules, so that the API
- * server of the tests validates them. Plain JavaScript, because the machine's own Node may be as old as 20.
+ * server of the tests validates them.
  */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';

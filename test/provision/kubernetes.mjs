@@ -1,4 +1,4 @@
-/** Installs a Kubernetes control plane, kubectl and Helm from conda-forge. Plain JavaScript, because the machine's own Node may be as old as 20. */
+/** Installs a Kubernetes control plane, kubectl and Helm from conda-forge. */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { condaEnvironment } from './conda-program.mjs';

@@ -1,7 +1,4 @@
-/**
- * Downloads the model that the tests of `openlake.torch` save and load, into the cache outside the repository.
- * Plain JavaScript, because the machine's own Node may be as old as 20.
- */
+/** Downloads the model that the tests of `openlake.torch` save and load, into the cache outside the repository. */
 import { existsSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { run } from '../../operator/local/prepare.mjs';

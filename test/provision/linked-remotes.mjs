@@ -1,7 +1,4 @@
-/**
- * Installs SeaweedFS and rclone from conda-forge, which the tests of linked buckets use as remotes.
- * Plain JavaScript, because the machine's own Node may be as old as 20.
- */
+/** Installs SeaweedFS and rclone from conda-forge, which the tests of linked buckets use as remotes. */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { condaEnvironment } from './conda-program.mjs';

@@ -1,7 +1,4 @@
-/**
- * Installs the loaders that `npm run bench:loader` compares, in the environment of the client tests. Needs `python` first.
- * Plain JavaScript, because the machine's own Node may be as old as 20.
- */
+/** Installs the loaders that `npm run bench:loader` compares, in the environment of the client tests. Needs `python` first. */
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -13,7 +10,7 @@ import { packagePython } from './python-package.mjs';
 
 const LOADERS = [...withTorch, 'obstore==0.12.1'];
 /** s3fs pins another botocore, so it has an environment of its own. */
-const S3FS = ['s3fs==2026.9.0', 'tqdm'];
+const S3FS = ['s3fs==2027.1.0', 'tqdm'];
 
 export const s3fsPython = join(pythonEnvironment(S3FS), 'bin', 'python');
 export const loaderPython = join(pythonEnvironment(LOADERS), 'bin', 'python');

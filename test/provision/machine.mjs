@@ -1,6 +1,6 @@
 /**
  * What the tests need of the machine and cannot install: root, namespaces, compilers. Each `whyNo` function returns the reason why its
- * subject is unavailable, or undefined. Plain JavaScript, because the machine's own Node may be as old as 20.
+ * subject is unavailable, or undefined.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -28,8 +28,8 @@ export function whyNoCommand(command) {
 /** @returns {string | undefined} */
 export function whyNoGo() {
   const answer = spawnSync('go', ['env', 'GOVERSION'], { encoding: 'utf8', env: { ...process.env, GOTOOLCHAIN: 'local' } });
-  if (Number(/go1\.(\d+)/.exec(answer.stdout ?? '')?.[1]) >= 26) return undefined;
-  return `needs Go 1.26 or newer (found ${answer.status === 0 ? answer.stdout.trim() : 'none'})`;
+  if (Number(/go1\.(\d+)/.exec(answer.stdout ?? '')?.[1]) >= 27) return undefined;
+  return `needs Go 1.27 or newer (found ${answer.status === 0 ? answer.stdout.trim() : 'none'})`;
 }
 
 /**

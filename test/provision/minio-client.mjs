@@ -1,4 +1,4 @@
-/** Installs MinIO's client `mc`, for the tests of linked buckets. Plain JavaScript, because the machine's own Node may be as old as 20. */
+/** Installs MinIO's client `mc`, for the tests of linked buckets. */
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { condaProgram } from './conda-program.mjs';

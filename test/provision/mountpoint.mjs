@@ -1,7 +1,4 @@
-/**
- * Compiles Mountpoint for Amazon S3 (the folder mount-s3) into the cache outside the repository.
- * Plain JavaScript, because the machine's own Node may be as old as 20.
- */
+/** Compiles Mountpoint for Amazon S3 (the folder mount-s3) into the cache outside the repository. */
 import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';

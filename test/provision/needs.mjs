@@ -1,6 +1,6 @@
 /**
  * Everything that a test or a benchmark can need beyond the npm packages, and how it is installed. Installing is the only step of a test
- * run that uses the network. Plain JavaScript, because the machine's own Node may be as old as 20.
+ * run that uses the network.
  */
 import { isSuiteBuilt } from './conformance-suite.mjs';
 import { NODE_GROUPS, whyNoTools } from './go-tools.mjs';
@@ -62,7 +62,12 @@ export const NEEDS = {
   'training frameworks': { after: ['pytorch'], commands: [script('training-frameworks.mjs')] },
   'inference engines': { after: ['pytorch'], commands: [script('inference-engines.mjs')] },
   'cpu engine': { after: ['pytorch'], commands: [script('cpu-engine.mjs')] },
-  's3 clients': { after: ['python'], packages: { restic: 'restic' }, commands: [script('s3-clients.mjs')] },
+  's3 clients': {
+    whyNot: () => whyNoCommand('micromamba'),
+    after: ['python'],
+    packages: { restic: 'restic' },
+    commands: [script('s3-clients.mjs')],
+  },
   'large s3 clients': {
     whyNot: () => whyNoGo() ?? whyNoCommand('micromamba'),
     after: ['s3 clients'],

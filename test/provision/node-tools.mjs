@@ -1,7 +1,7 @@
 /**
  * The components of a real Kubernetes node, for the tests on such nodes: kubelet, kube-proxy, containerd and their control plane, built
  * from their Go modules; runc and the CNI plugins, unpacked from Debian's packages so that nothing is installed on this machine; and the pause image, whose
- * container holds a pod's namespaces. Plain JavaScript, because the machine's own Node may be as old as 20.
+ * container holds a pod's namespaces.
  */
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

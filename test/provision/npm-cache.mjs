@@ -1,7 +1,4 @@
-/**
- * Fills an npm cache with everything that installing OpenLake downloads, so that test/package runs without a network.
- * Plain JavaScript, because the machine's own Node may be as old as 20.
- */
+/** Fills an npm cache with everything that installing OpenLake downloads, so that test/package runs without a network. */
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -1,7 +1,4 @@
-/**
- * Builds Dex, a widely used OpenID provider, for test/cluster/identities/openid-provider.test.ts.
- * Plain JavaScript, because the machine's own Node may be as old as 20.
- */
+/** Builds Dex, a widely used OpenID provider, for test/cluster/identities/openid-provider.test.ts. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -1,7 +1,4 @@
-/**
- * Builds the recent releases from the repository's history, for the test of a rolling upgrade; with `older`, those before them.
- * Plain JavaScript, because the machine's own Node may be as old as 20.
- */
+/** Builds the recent releases from the repository's history, for the test of a rolling upgrade; with `older`, those before them. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

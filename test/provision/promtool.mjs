@@ -1,7 +1,4 @@
-/**
- * Extracts promtool, which tests alerting rules, from Debian's package. Installing the package would start a server on this machine.
- * Plain JavaScript, because the machine's own Node may be as old as 20.
- */
+/** Extracts promtool, which tests alerting rules, from Debian's package. Installing the package would start a server on this machine. */
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -4,7 +4,6 @@
  *     node test/provision/provision.mjs [--packages-only] [NEED ...]
  *
  * Idempotent. What it builds or downloads is cached outside the repository, in OPENLAKE_TEST_CACHE (default ~/.cache/openlake-test).
- * Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 import { installPackages, run } from '../../operator/local/prepare.mjs';
 import { shareCargoTarget } from './cargo-target.mjs';

@@ -1,7 +1,4 @@
-/**
- * Installs nginx and Caddy, whose Debian packages would start a server on port 80. Plain JavaScript, because the machine's own Node may be as
- * old as 20.
- */
+/** Installs nginx and Caddy, whose Debian packages would start a server on port 80. */
 import { fileURLToPath } from 'node:url';
 import { condaEnvironment } from './conda-program.mjs';
 

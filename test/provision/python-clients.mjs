@@ -1,23 +1,34 @@
-/**
- * Installs the AWS CLI and boto3 into a cached Python virtual environment outside the repository, once per list of versions.
- * Plain JavaScript, because the machine's own Node may be as old as 20.
- */
+/** Installs the AWS CLI and boto3 into a cached Python virtual environment outside the repository, once per list of versions. */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { run } from '../../operator/local/prepare.mjs';
 import { cachedFolder } from './cache.mjs';
+import { condaEnvironment } from './conda-program.mjs';
 
 /** At versions that have today's defaults (checksums in trailers). */
-export const AWS_CLI = 'awscli==1.46.2';
-export const BOTO3 = 'boto3==1.44.5';
+export const AWS_CLI = 'awscli==1.46.3';
+export const BOTO3 = 'boto3==1.45.15';
 
 /** It also runs under newer interpreters than the machine's, which Debian's pip cannot. */
-const PIP = 'pip==25.3';
+const PIP = 'pip==26.3.1';
 
 /** The linter of Python. */
-export const RUFF = 'ruff==0.17.8';
+export const RUFF = 'ruff==0.17.9';
+
+/** s3dlio has no wheel for a newer Python. */
+const pythonOfS3dlio = condaEnvironment('conda', ['python=3.13'], { purpose: 'the interpreter of s3dlio' });
+
+/**
+ * Installs the interpreter for these packages, unless the machine's will do, and returns its command.
+ * @param {readonly string[]} packages
+ */
+function provideInterpreter(packages) {
+  if (!packages.some((name) => name.startsWith('s3dlio=='))) return 'python3';
+  pythonOfS3dlio.install();
+  return join(pythonOfS3dlio.bin, 'python3');
+}
 
 /**
  * Folder of the environment that holds just these packages, in whatever order they are named; its bin/ has `python`.
@@ -42,11 +53,12 @@ export function makePythonEnvironment(packages, why) {
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
   const words = ['-m', 'venv', ...(folder === pythonFolder ? [] : ['--without-pip']), folder];
-  const made = spawnSync('python3', words, { encoding: 'utf8' });
+  const interpreter = provideInterpreter(packages);
+  const made = spawnSync(interpreter, words, { encoding: 'utf8' });
   if (made.status !== 0) {
     // Debian's python3 comes without it.
     run('sh', ['-c', 'apt-get update -qq && apt-get install -y -qq python3-venv']);
-    run('python3', words);
+    run(interpreter, words);
   }
   const pip = ['--python', join(folder, 'bin', 'python'), '--disable-pip-version-check'];
   run(join(pythonFolder, 'bin', 'pip'), [...pip, 'install', '--quiet', ...packages, ...(folder === pythonFolder ? [PIP] : [])]);

@@ -1,7 +1,7 @@
 /**
  * Builds the wheel of native/python, and unpacks it for its tests. The tools and PyTorch are in a cached environment that all checkouts
  * share, so the package itself goes to a folder of this checkout. While the extension's inputs are unchanged, only the Python files are
- * copied there. Plain JavaScript, because the machine's own Node may be as old as 20.
+ * copied there.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -18,7 +18,7 @@ const root = fileURLToPath(new URL('../../', import.meta.url));
 
 /** From conda-forge: PyPI has only the CUDA build for Linux, which takes 6 GB. */
 const TORCH = ['python=3.13', 'pytorch-cpu=2.14.1', 'numpy'];
-const TOOLS = ['maturin==1.17.0', 'pytest==9.2.0', 'mypy==2.5.0', 'botocore-stubs==1.43.126', 'types-tqdm'];
+const TOOLS = ['maturin==1.17.3', 'pytest==9.2.0', 'mypy==2.5.0', 'botocore-stubs==1.43.126', 'types-tqdm'];
 const LIBRARIES = [BOTO3, 'tqdm', 'safetensors==0.8.0', 'transformers==5.27.1'];
 
 const environment = cachedFolder('conda', [...TORCH, ...TOOLS, ...LIBRARIES].join(' '));

@@ -1,6 +1,6 @@
 /**
  * What the tests of a release need: a registry, a validator and scanners of SBOMs, and the parts of a machine with the oldest supported
- * glibc, Node.js and Python. Plain JavaScript, because the machine's own Node may be as old as 20.
+ * glibc, Node.js and Python.
  */
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,12 +14,12 @@ import { makePythonEnvironment, pythonEnvironment } from './python-clients.mjs';
 const registryFolder = cachedFolder('registry', 'docker-registry');
 export const registryProgram = join(registryFolder, 'usr/bin/docker-registry');
 
-const VALIDATOR = ['cyclonedx-python-lib[json-validation]==11.12.0'];
+const VALIDATOR = ['cyclonedx-python-lib[json-validation]==11.14.0'];
 export const validatorPython = join(pythonEnvironment(VALIDATOR), 'bin/python');
 
 export const scanners = condaEnvironment('scanners', ['trivy=0.70.0', 'syft=1.44.0'], { purpose: 'they read the SBOM' });
 
-const OLD_LINUX = ['sysroot_linux-64=2.28', 'nodejs=20', 'python=3.10', 'pip', 'botocore', 'tqdm', 'bash', 'coreutils'];
+const OLD_LINUX = ['sysroot_linux-64=2.28', 'nodejs=26', 'python=3.10', 'pip', 'botocore', 'tqdm', 'bash', 'coreutils'];
 /** A conda environment without compilers. Its programs run on any glibc. */
 export const oldLinux = cachedFolder('conda', OLD_LINUX.join(' '));
 

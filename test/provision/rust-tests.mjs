@@ -1,7 +1,6 @@
 /**
  * Compiles the Rust tests, the programs that tests start and the addon in one cargo call, so that crates share their features and are
  * compiled once. Each gets a fixed name. The drive's own tests take a sixth of that time, so only the argument `drive` adds them.
- * Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 import { spawnSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs';

@@ -1,7 +1,6 @@
 /**
  * Installs the S3 clients of `test/clients` in the cache outside the repository: by default those that every run needs, and with `all` also
  * the large ones. needs.mjs lists the Debian packages.
- * Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,6 +1,6 @@
 /**
  * Installs the libraries that the integrations are tested with, such as Lightning, PEFT and s3fs, into a cached folder, for the
- * interpreter of python-package.mjs. Plain JavaScript, because the machine's own Node may be as old as 20.
+ * interpreter of python-package.mjs.
  */
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,7 +18,7 @@ const FRAMEWORKS = [
   'psutil==7.2.2',
   'torchmetrics==1.9.0',
   'torchdata==0.11.0',
-  'datasets==5.2.0',
+  'datasets==5.3.0',
   'dill==0.4.1',
   'multiprocess==0.70.19',
   'pandas==3.1.2',
@@ -29,13 +29,13 @@ const FRAMEWORKS = [
   'xxhash==4.1.0',
   'peft==0.22.0',
   'duckdb==2.0.1',
-  's3fs==2026.9.0',
-  'aiobotocore==3.11.0',
+  's3fs==2027.1.0',
+  'aiobotocore==4.0.0',
   'aiohappyeyeballs==2.7.1',
   'aiohttp==3.14.5',
   'aioitertools==0.13.0',
   'aiosignal==1.4.0',
-  'attrs==26.1.0',
+  'attrs==26.2.0',
   'frozenlist==1.8.0',
   'multidict==7.3.0',
   'propcache==0.5.4',

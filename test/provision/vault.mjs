@@ -1,4 +1,4 @@
-/** Installs HashiCorp Vault, for the SSE-KMS tests. Plain JavaScript, because the machine's own Node may be as old as 20. */
+/** Installs HashiCorp Vault, for the SSE-KMS tests. */
 import { fileURLToPath } from 'node:url';
 import { condaProgram } from './conda-program.mjs';
 

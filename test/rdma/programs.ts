@@ -6,7 +6,9 @@ import path from 'node:path';
 /** Returns the program, which is in `folder` and named after its source. */
 export function compile(folder: string, source: string, libraries: readonly string[]): string {
   const program = path.join(folder, path.parse(source).name);
-  const built = spawnSync('cc', ['-O1', '-Wall', '-o', program, source, ...libraries.map((name) => `-l${name}`)], { encoding: 'utf8' });
+  const built = spawnSync('cc', ['-std=gnu23', '-O1', '-Wall', '-o', program, source, ...libraries.map((name) => `-l${name}`)], {
+    encoding: 'utf8',
+  });
   assert.equal(built.status, 0, built.stderr);
   return program;
 }

@@ -15,7 +15,7 @@ _kept = []
 
 def compile_library(path, source, *options):
     """The client's dlopen finds a loaded library by its soname."""
-    command = ["cc", "-O1", "-Wall", "-shared", "-fPIC", "-pthread", f"-Wl,-soname,{path.name}", "-o", path]
+    command = ["cc", "-std=gnu23", "-O1", "-Wall", "-shared", "-fPIC", "-pthread", f"-Wl,-soname,{path.name}", "-o", path]
     subprocess.run([*command, Path(__file__).with_name(source), *options], check=True)
     return path
 

@@ -17,7 +17,18 @@ const entries = (folder: string): string[] => readdirSync(folder).map((name) => 
 /** Its shell is in the folder of the package's tests, has `$python`, and sets none of libfabric's variables. */
 export async function bootPythonMachine(folder: string): Promise<RdmaMachine> {
   const [driver, envFile] = [path.join(folder, 'libcuda.so.1'), path.join(folder, 'env')];
-  run('cc', '-O1', '-shared', '-fPIC', '-pthread', '-Wl,-soname,libcuda.so.1', '-o', driver, path.join(TESTS, 'cuda_stand_in.c'));
+  run(
+    'cc',
+    '-std=gnu23',
+    '-O1',
+    '-shared',
+    '-fPIC',
+    '-pthread',
+    '-Wl,-soname,libcuda.so.1',
+    '-o',
+    driver,
+    path.join(TESTS, 'cuda_stand_in.c'),
+  );
   const [python, standard, installed] = [realpathSync(packagePython), sysconfig('stdlib'), sysconfig('purelib')];
   const modules = entries(standard).filter((entry) => !/^(site-packages|test|config-.*)$/.test(path.basename(entry)));
   const { config, files, start } = await twoNodes(folder, [ADDRESS, ADDRESS]);

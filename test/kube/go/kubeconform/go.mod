@@ -1,7 +1,7 @@
 // kubeconform, which checks rendered manifests against the schemas that the API server serves.
 module openlake.dev/test/kubeconform
 
-go 1.26.0
+go 1.27.0
 
 tool github.com/yannh/kubeconform/cmd/kubeconform
 

@@ -1,7 +1,7 @@
 // The container runtime of the tests' nodes.
 module openlake.dev/test/containerd
 
-go 1.26.0
+go 1.27.0
 
 tool (
 	github.com/containerd/containerd/v2/cmd/containerd

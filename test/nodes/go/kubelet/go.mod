@@ -2,7 +2,7 @@
 // The replace lines are upstream's own staging modules, at the version published with this release.
 module openlake.dev/test/kubelet
 
-go 1.26.0
+go 1.27.0
 
 godebug default=go1.26
 

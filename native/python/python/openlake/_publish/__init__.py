@@ -3,7 +3,7 @@
 A publisher observes, plans and executes. Begin to read at `plan`.
 
 A save of a model (`torch/_store.py`) and a copy (`_cp/plan.py`) give the planner all facts. `checkpoints` says why a distributed
-checkpoint (`torch/_checkpoint_writer.py`) and one of the Trainer (`trainer.py`) need fewer.
+checkpoint (`torch/_checkpoint_writer.py`) and one of the Trainer (`torch/_trainer/upload.py`) need fewer.
 
 Observe
     target        the prefix or local folder, and what it holds
