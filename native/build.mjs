@@ -2,7 +2,7 @@
  * Builds the data plane: compiles native/addon and puts the library where node/engine/addon.ts loads it from, or at `--output FILE`.
  * With `--quick`, if there is no release build yet, it makes a build that is ready sooner and uses a sixth more CPU time per request.
  *
- * Plain JavaScript, because it may run before the project's own Node is installed. Cargo decides what has to be compiled,
+ * Plain JavaScript, because an installed package runs it below node_modules. Cargo decides what has to be compiled,
  * so a run with nothing to do takes well under a second. The file is replaced by renaming: a process that has the old one
  * loaded keeps it, and no process ever sees a partial file.
  */

@@ -4,10 +4,10 @@ import { delimiter, join } from 'node:path';
 import { type Architecture, rustTarget } from './architectures.ts';
 import { outputOf, run, type Workspace } from './workspace.ts';
 
-/** That of RHEL 8, and the oldest on which Node.js 20 and PyTorch run. */
+/** That of RHEL 8, and the oldest on which Node.js 26 and PyTorch run. */
 const GLIBC = '2.28';
 
-const TOOLS = ['ziglang==0.15.2', 'cargo-zigbuild==0.24.0', 'maturin==1.17.0'];
+const TOOLS = ['ziglang==0.15.2', 'cargo-zigbuild==0.24.0', 'maturin==1.17.3'];
 
 /** Installs the tools from PyPI into the cache, once, and puts them on the path. */
 export function withBuildTools(workspace: Workspace): Workspace {

@@ -27,7 +27,7 @@ export class BucketNames {
     try {
       const source = this.#source();
       if (source === undefined) return;
-      for (let after: string | undefined = ''; after !== undefined; ) {
+      for (let after: string | undefined = ''; after !== undefined;) {
         const page = await source.listBuckets({ prefix: '', after, limit: PAGE });
         for (const { name } of page.buckets) {
           const id = BigInt(await source.headBucket(name))

@@ -12,7 +12,7 @@ const HEADINGS = ['SET', 'BUCKET', 'OBJECTS', 'BYTES', 'NONCURRENT VERSIONS', 'N
 async function listKind(get: Get, { set, bucket, kind }: Omit<RemainsQuery, 'after'>, totals: Totals): Promise<void> {
   const isLatest = kind === 'current';
   const print = (line: object): void => console.log(JSON.stringify({ bucket, ...line }));
-  for (let after: string | null = ''; after !== null; ) {
+  for (let after: string | null = ''; after !== null;) {
     const page: RemainsView = await get(`/v1/remains?${new URLSearchParams({ set: String(set), bucket, kind, after })}`);
     if (page.uploads === undefined && !isLatest) throw new Error('the node runs a release that lists only current objects');
     for (const { key, size, versionId = 'null' } of page.objects) {

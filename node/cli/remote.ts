@@ -68,7 +68,10 @@ async function writeLink(send: Send, bucket: string, { options: given, isForced 
     return 'missing' as const;
   });
   const request = putLinkRequest(bucket, optionsOf(changeLink(current === 'missing' ? undefined : current?.link, given)), { isForced });
-  if (current !== 'missing') return void (await send(request));
+  if (current !== 'missing') {
+    await send(request);
+    return;
+  }
   await send({ method: 'PUT', path: `/${bucket}` }).catch((error: unknown) => {
     // The response to an earlier attempt was lost.
     if (errorResponseOf(error)?.code !== 'BucketAlreadyOwnedByYou') throw error;

@@ -83,7 +83,7 @@ export class BucketUsages {
       return buckets.filter(({ name }) => name === named);
     }
     const rows: BucketRow[] = [];
-    for (let after: string | undefined = ''; after !== undefined; ) {
+    for (let after: string | undefined = ''; after !== undefined;) {
       const page = await this.#primitives.listBuckets({ prefix: '', after, limit: PAGE });
       rows.push(...page.buckets);
       after = page.next;

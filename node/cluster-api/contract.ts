@@ -164,16 +164,7 @@ export type CacheUsage = {
 };
 
 export type LinkState =
-  | 'Synced'
-  | 'Syncing'
-  | 'Importing'
-  | 'Diverged'
-  | 'Degraded'
-  | 'Stuck'
-  | 'Unavailable'
-  | 'Denied'
-  | 'Suspended'
-  | 'Unlinking';
+  'Synced' | 'Syncing' | 'Importing' | 'Diverged' | 'Degraded' | 'Stuck' | 'Unavailable' | 'Denied' | 'Suspended' | 'Unlinking';
 
 export type LinkKeyFault = { readonly key: string; readonly reason: string };
 

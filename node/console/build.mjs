@@ -2,7 +2,6 @@
  * Bundles the browser code (app/) into .built/bundle.json, which bundle.ts reads. Does nothing if no input has changed.
  *
  * The bundle is one file, so that a rename replaces it atomically under running nodes and concurrent builds.
- * Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';

@@ -46,7 +46,7 @@ async function abortUploads(state: NodeState, { bucket, prefix }: Place): Promis
 
 async function deleteObjects(state: NodeState, { bucket, prefix }: Place): Promise<void> {
   // Starting over would pass the tombstones of all earlier pages.
-  for (let after = ''; ; ) {
+  for (let after = ''; ;) {
     const query = `list-type=2&prefix=${uriEncode(prefix)}${after && `&start-after=${uriEncode(after)}`}`;
     const keys = (await send(state, { method: 'GET', path: `/${bucket}`, query })).texts('Key');
     if (keys.length === 0) return;

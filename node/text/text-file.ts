@@ -85,7 +85,7 @@ function readBytes(file: string | number, { maximumBytes, onlyFiles = false }: T
   try {
     if (onlyFiles && !fstatSync(descriptor).isFile()) throw new Error(`${file} is a folder, a pipe or a device, not a file`);
     const pieces: Uint8Array[] = [];
-    for (let total = 0; ; ) {
+    for (let total = 0; ;) {
       const count = readSync(descriptor, piece);
       if (count === 0) return Buffer.concat(pieces);
       total += count;

@@ -29,7 +29,7 @@ export const FLOWS: Readonly<Record<string, Flow>> = {
     title: 'Clients',
     paths: { rdma: 'RDMA', direct: 'direct', rdma_emulated: 'emulated RDMA', http: 'HTTP' },
     reasons: {
-      not_requested: design('plain S3 requests, of other clients or of ours after a fallback that their `stats()` explains'),
+      not_requested: design('ordinary S3 requests, including fallbacks of the Python client'),
       rdma_off: setting('clients ask for RDMA, which is off on the nodes', `set {network.rdma} to {Auto}, and ${CHECK_NODES}`),
       tls_required: setting(
         'a policy requires TLS, and RDMA is not encrypted',

@@ -8,7 +8,7 @@ const LONGEST = 0xfffe;
 /** The consecutive elements in `bytes`. Throws for invalid DER. */
 export function readDer(bytes: Buffer): DerElement[] {
   const elements: DerElement[] = [];
-  for (let offset = 0; offset < bytes.length; ) {
+  for (let offset = 0; offset < bytes.length;) {
     const tag = bytes[offset] ?? 0;
     const { length, start } = readLength(bytes, offset + 1);
     const end = start + length;

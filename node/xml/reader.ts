@@ -186,7 +186,7 @@ const SECTION = /<!--|<\?|<!\[CDATA\[/y;
 
 /** Tokenizes a body into the tree, skipping comments and processing instructions. */
 function readMarkup(markup: string, tree: Tree): void {
-  for (let at = 0; at < markup.length; ) {
+  for (let at = 0; at < markup.length;) {
     if (markup[at] !== '<') {
       const next = markup.indexOf('<', at);
       const end = next < 0 ? markup.length : next;

@@ -31,8 +31,7 @@ import {
 } from './rules.ts';
 
 export type ValidationResult =
-  | { readonly kind: 'ok'; readonly cluster: OpenLakeCluster }
-  | { readonly kind: 'invalid'; readonly problems: readonly Problem[] };
+  { readonly kind: 'ok'; readonly cluster: OpenLakeCluster } | { readonly kind: 'invalid'; readonly problems: readonly Problem[] };
 
 /** The resource with defaults filled in, or all validation errors. With `previous`, immutable fields are checked too. */
 export function validateCluster(document: unknown, previous?: OpenLakeCluster): ValidationResult {

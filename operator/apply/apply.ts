@@ -125,7 +125,7 @@ async function applyAction(action: Action, context: ApplyContext): Promise<strin
       await unless(GONE, deleteObject(client, resources.pods, { namespace, name: action.name, uid: action.uid }));
       return undefined;
     default:
-      return action satisfies never;
+      throw new Error(`unknown action ${JSON.stringify(action satisfies never)}`);
   }
 }
 

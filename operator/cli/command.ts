@@ -1,7 +1,6 @@
 /** Shared parts of the `openlake` commands: option parsing, help, and exit codes (0 success, 1 failure, 2 usage error). */
 import { type ParseArgsConfig, parseArgs } from 'node:util';
 import { messageOf } from '../../node/text/message-of.ts';
-import { LocalError } from '../local/local-error.ts';
 import { printable } from '../local/terminal-text.ts';
 
 export type Command = {
@@ -64,11 +63,4 @@ export const DATA_OPTION = { data: { type: 'string', default: '.openlake' } } as
 
 export function print(text: string): void {
   process.stdout.write(`${printable(text)}\n`);
-}
-
-/** Throws LocalError if this Node is too old for the Kubernetes library. */
-export function requireKubernetesClient(): void {
-  const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
-  if (major < 22 || (major === 22 && minor < 19))
-    throw new LocalError(`Node ${process.versions.node} is too old: the Kubernetes client requires 22.19 or newer`);
 }

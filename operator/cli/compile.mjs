@@ -1,24 +1,22 @@
 /**
  * Compiles the control plane to JavaScript before npm packs a checkout or installs from a Git URL.
  *
- * Node runs no TypeScript below node_modules, and the user's Node may be as old as 20. A checkout does not need this.
+ * Node runs no TypeScript below node_modules. A checkout does not need this.
  *
  *     .dist/operator, .dist/node    as in the repository, with .js for .ts, and with the console's bundle for its sources
  *
- * package.tsconfig.json names the programs, and the language and library of Node 20. `npm run check` checks types with it, this script does
- * not.
+ * package.tsconfig.json names the programs. `npm run check` checks their types, this script does not.
  */
 import { spawnSync } from 'node:child_process';
-import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { dirname, join, relative } from 'node:path';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const folder = dirname(fileURLToPath(import.meta.url));
 const root = join(folder, '..', '..');
 const output = join(root, '.dist');
 const settings = join(folder, 'package.tsconfig.json');
-const OLDER_NODE = 'node/runtime/older-node.js';
 const BUNDLE = 'node/console/.built/bundle.json';
 
 const compiler = findCompiler();
@@ -34,15 +32,6 @@ if (compiled.status !== 0) process.exit(1);
 const bundled = spawnSync(process.execPath, [join(root, 'node', 'console', 'build.mjs')], { stdio: 'inherit' });
 if (bundled.status === 0) cpSync(join(root, BUNDLE), join(output, BUNDLE));
 else if (process.env.npm_lifecycle_event === 'prepack') process.exit(1);
-
-// Every program first adds what an older Node lacks.
-const programs = JSON.parse(readFileSync(settings, 'utf8')).files.filter((file) => !file.endsWith('.d.ts'));
-for (const program of programs.map((file) => relative(root, join(folder, file)).replace(/\.ts$/, '.js'))) {
-  if (program === OLDER_NODE) continue;
-  const file = join(output, program);
-  const [, shebang = '', text] = /^(#!.*\n)?([^]*)$/.exec(readFileSync(file, 'utf8'));
-  writeFileSync(file, `${shebang}import './${relative(dirname(program), OLDER_NODE)}';\n${text}`);
-}
 
 /** The TypeScript compiler; undefined in a checkout without development packages. */
 function findCompiler() {

@@ -3,7 +3,7 @@ import { BENCHMARK_HELP, BENCHMARK_OPTIONS, type BenchmarkOptions, readBenchmark
 import { messageOf } from '../../node/text/message-of.ts';
 import { ApiError, ConnectionError } from '../kube/errors.ts';
 import { LocalError } from '../local/local-error.ts';
-import { type Command, parseOptions, print, requireKubernetesClient, UsageError } from './command.ts';
+import { type Command, parseOptions, print, UsageError } from './command.ts';
 
 const OPTIONS = {
   namespace: { type: 'string', short: 'n' },
@@ -83,7 +83,6 @@ ${BENCHMARK_HELP}
     const benchmark = verb === 'bench' ? benchmarkOptions(values) : undefined;
     if (verb === 'enable' && !NAMESPACE_NAME.test(name ?? ''))
       throw new UsageError(`TEAM is '${name}': expected the name of a namespace, with up to 63 lowercase letters, digits and hyphens`);
-    requireKubernetesClient();
     // Loaded on demand: the other commands need no Kubernetes library.
     const { connect } = await import('./kube/access.ts');
     const access = connect(values);

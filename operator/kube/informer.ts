@@ -68,7 +68,7 @@ export function startInformer<T extends KubernetesObject>(client: KubeClient, op
   const list = async (): Promise<string> => {
     const seen = new Map<string, T>();
     let version = '';
-    for (let from: string | undefined = ''; from !== undefined; ) {
+    for (let from: string | undefined = ''; from !== undefined;) {
       const query = { limit: PAGE_SIZE, continue: from === '' ? undefined : from, labelSelector: options.labelSelector };
       const page = (await client.request({ method: 'GET', path, query, signal })) as KubernetesListObject<T>;
       // In a list, items of built-in kinds have no apiVersion and kind.

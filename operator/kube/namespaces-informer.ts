@@ -37,6 +37,8 @@ export function watchEverywhere<T extends KubernetesObject>(
     complete: everywhere.synced,
     covers: (namespace) => everywhere.hasSynced() || fallback?.get(namespace)?.hasSynced() === true,
     list: () => (everywhere.hasSynced() ? everywhere.list() : listed().flatMap((informer) => informer.list())),
-    stop: async () => void (await Promise.all([everywhere, ...listed()].map((informer) => informer.stop()))),
+    stop: async () => {
+      await Promise.all([everywhere, ...listed()].map((informer) => informer.stop()));
+    },
   };
 }

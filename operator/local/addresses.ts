@@ -64,7 +64,7 @@ export async function reserveAddresses(count: number, from: Ports & { readonly p
   // Two clusters that start concurrently may block each other. A pause of random length separates them.
   let reason = '';
   for (let round = 0; round < ROUNDS; round += 1) {
-    for (let first = 1; first + count - 1 <= LAST; ) {
+    for (let first = 1; first + count - 1 <= LAST;) {
       const placements = Array.from({ length: count }, (_, index) => placement(first + index));
       const block = await tryBlock(placements, ports);
       if ('servers' in block) return block;

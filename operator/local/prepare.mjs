@@ -1,7 +1,5 @@
 /**
  * Prepares a checkout for `npm start`: installs the packages, Node 26 among them, and builds the native part and the console.
- *
- * It is plain JavaScript, as it runs with the machine's own Node, which may be as old as 20.
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';

@@ -293,7 +293,7 @@ class Supervisor {
   async #replace(old: SupervisedPod, replacement: Replacement): Promise<ControlReply> {
     const { from, to } = replacement;
     let sets = await this.#fetchSets();
-    for (const endMs = Date.now() + HEALING_WAIT_MS; isSettling(sets) && Date.now() < endMs && !this.#options.stop.aborted; ) {
+    for (const endMs = Date.now() + HEALING_WAIT_MS; isSettling(sets) && Date.now() < endMs && !this.#options.stop.aborted;) {
       await this.#pause(200);
       sets = await this.#fetchSets();
     }

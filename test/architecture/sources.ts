@@ -50,7 +50,7 @@ export function importTable(tree: string): ReadonlyMap<string, ReadonlySet<strin
       }
     });
   }
-  for (let changed = true; changed; ) {
+  for (let changed = true; changed;) {
     changed = false;
     for (const allowed of below.values()) {
       for (const name of Array.from(allowed)) {

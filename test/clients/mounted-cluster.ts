@@ -84,7 +84,11 @@ export async function setUpHost(page: string, variables: Variables = {}) {
   /** A daemon keeps the pipes of its shell open, so its output goes to a file. */
   async function mount(command: string): Promise<AsyncDisposable> {
     await run(`${command} > mount.log 2>&1 || { cat mount.log >&2; exit 1; }`);
-    return { [Symbol.asyncDispose]: async () => void (await run(`fusermount3 -uz ${/~\S+/.exec(command)?.[0]}`)) };
+    return {
+      [Symbol.asyncDispose]: async () => {
+        await run(`fusermount3 -uz ${/~\S+/.exec(command)?.[0]}`);
+      },
+    };
   }
 
   async function read({ path, contents }: Reading): Promise<Pass> {

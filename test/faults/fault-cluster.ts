@@ -87,11 +87,15 @@ export async function startFaultCluster(
       case 'kill':
       case 'restart':
         await Promise.all(chosen.map((node) => end(node, kind === 'kill' ? 'SIGKILL' : 'SIGTERM')));
-        return async () => void (await Promise.all(chosen.map(start)));
+        return async () => {
+          await Promise.all(chosen.map(start));
+        };
       case 'wipe':
         await Promise.all(chosen.map((node) => end(node, 'SIGKILL')));
         for (const node of chosen) for (const name of readdirSync(drive(node))) rmSync(join(drive(node), name), { recursive: true });
-        return async () => void (await Promise.all(chosen.map(start)));
+        return async () => {
+          await Promise.all(chosen.map(start));
+        };
       case 'stop':
         for (const node of chosen) signal(node, 'SIGSTOP');
         return async () => {

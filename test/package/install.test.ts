@@ -1,6 +1,6 @@
 /**
- * OpenLake outside of its checkout: installed into an empty folder, from what npm packs and from a git address, it stores an object there,
- * with the machine's own Node and with Node 26. What cargo compiled for the checkout serves both.
+ * OpenLake outside of its checkout: installed into an empty folder, from what npm packs and from a git address, it stores an object there.
+ * What cargo compiled for the checkout serves both.
  */
 import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { npmCache } from '../provision/npm-cache.mjs';
-import { nodeFolders, outside, root, storeObject } from './outside.ts';
+import { outside, root, storeObject } from './outside.ts';
 
 /** People's folders have spaces. */
 const base = mkdtempSync(join(tmpdir(), 'openlake outside '));
@@ -18,14 +18,14 @@ after(() => rmSync(base, { recursive: true, force: true }));
 /** By the environment, so that it also applies to the npm that prepares a Git dependency. */
 const OFFLINE = { npm_config_offline: 'true', npm_config_cache: npmCache, npm_config_audit: 'false', npm_config_fund: 'false' };
 
-const checkout = outside(root, nodeFolders.own);
+const checkout = outside(root);
 
-test('the package that npm makes of the checkout runs in an empty folder, with an older Node and with the newest', async () => {
+test('the package that npm makes of the checkout runs in an empty folder', async () => {
   await checkout.run('npm', 'pack', '--pack-destination', base);
   const file = readdirSync(base).find((name) => name.endsWith('.tgz'));
   assert.ok(file !== undefined);
 
-  const user = outside(join(base, 'from a file'), nodeFolders.own, OFFLINE);
+  const user = outside(join(base, 'from a file'), OFFLINE);
   await user.run('npm', 'install', join(base, file));
   const content = readdirSync(join(user.folder, 'node_modules', 'openlake'), { recursive: true, encoding: 'utf8' });
   assert.deepEqual(
@@ -38,7 +38,6 @@ test('the package that npm makes of the checkout runs in an empty folder, with a
   assert.ok(commands.includes('user'), commands.join());
   for (const name of commands) assert.match(await user.run('npx', 'openlake', name, '--help'), /\w/, `the package lacks ${name}`);
   await storeObject(user);
-  await storeObject(outside(user.folder, nodeFolders.newest));
 });
 
 test('a git address installs in an empty folder; the data plane is compiled by the first start, into the cache', async () => {
@@ -51,7 +50,7 @@ test('a git address installs in an empty folder; the data plane is compiled by t
   await git('-c', 'user.name=test', '-c', 'user.email=test@example.com', 'commit', '--quiet', '--message', 'As it is');
 
   const cache = join(base, 'cache');
-  const user = outside(join(base, 'from git'), nodeFolders.own, {
+  const user = outside(join(base, 'from git'), {
     ...OFFLINE,
     XDG_CACHE_HOME: cache,
     CARGO_TARGET_DIR: process.env['CARGO_TARGET_DIR'] ?? join(root, 'native', 'target'),

@@ -1,7 +1,7 @@
 /** A user's empty folder outside of the checkout: programs run there as from a terminal, whatever started the tests. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 import { rawClient } from '../cluster/signed-request.ts';
@@ -12,29 +12,21 @@ export const root: string = join(import.meta.dirname, '..', '..');
 const execute = promisify(execFile);
 const pathFolders = (process.env['PATH'] ?? '').split(delimiter);
 
-const newest = join(root, 'node_modules', '.bin');
-
-/** Folders of both Nodes: the machine's own, and Node 26 of the checkout, which npm puts first on the path of its scripts. */
-export const nodeFolders = {
-  own: pathFolders.find((folder) => !folder.includes('node_modules') && existsSync(join(folder, 'node'))) ?? newest,
-  newest,
-};
-
 export type Outside = {
   readonly folder: string;
   /** Runs a program there; returns what it printed, throws with that when it fails. */
   readonly run: (program: string, ...args: readonly string[]) => Promise<string>;
 };
 
-/** Makes `folder`; programs in there find the Node of `nodeFolder` first. */
-export function outside(folder: string, nodeFolder: string, added: Readonly<Record<string, string>> = {}): Outside {
+/** Makes `folder`. Programs in there find the machine's Node, not that of the checkout. */
+export function outside(folder: string, added: Readonly<Record<string, string>> = {}): Outside {
   mkdirSync(folder, { recursive: true });
   // What npm tells its scripts about this checkout would reach the npm that a test starts.
   const kept = Object.entries(process.env).filter(
     ([name]) => !/^(npm_(package|lifecycle|command|config_local_prefix)|INIT_CWD$|NODE$)/.test(name),
   );
   const ownPath = pathFolders.filter((entry) => !entry.includes('node_modules'));
-  const env = { ...Object.fromEntries(kept), PATH: [nodeFolder, ...ownPath].join(delimiter), ...added };
+  const env = { ...Object.fromEntries(kept), PATH: ownPath.join(delimiter), ...added };
   const run = async (program: string, ...args: readonly string[]): Promise<string> => {
     try {
       const { stdout, stderr } = await execute(program, args, { cwd: folder, env, maxBuffer: 64 * 1024 * 1024 });

@@ -6,12 +6,12 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { parseEnv } from 'node:util';
 import { rawClient } from '../cluster/signed-request.ts';
-import { nodeFolders, outside, root } from './outside.ts';
+import { outside, root } from './outside.ts';
 
 test('npm start serves an object, also after a node is killed', async () => {
   // The temporary folder of macOS is too long for the path of a Unix socket.
   using data = mkdtempDisposableSync('/tmp/openlake-');
-  const { run } = outside(root, nodeFolders.own);
+  const { run } = outside(root);
   const openlake = (...words: readonly string[]) => run('npx', '--no-install', 'openlake', ...words, '--data', data.path);
   await run('npm', 'start', '--', '--detach', '--data', data.path);
   try {

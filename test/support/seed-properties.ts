@@ -1,5 +1,5 @@
 /** Loaded before each test file that uses fast-check, so that the seed of the run determines its cases. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { seed } from './random.ts';
 
 fc.configureGlobal({ seed });

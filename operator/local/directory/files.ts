@@ -6,9 +6,7 @@ import { LocalError } from '../local-error.ts';
 
 /** The content of a file. `reason` says what is wrong with it, and never shows any of the content. */
 export type Stored<Value> =
-  | { readonly kind: 'absent' }
-  | { readonly kind: 'damaged'; readonly reason: string }
-  | { readonly kind: 'ok'; readonly value: Value };
+  { readonly kind: 'absent' } | { readonly kind: 'damaged'; readonly reason: string } | { readonly kind: 'ok'; readonly value: Value };
 
 /** Writes a file atomically, by renaming a temporary file over it. */
 export function replaceFile(file: string, content: { readonly text: string; readonly mode: number }): void {

@@ -57,7 +57,7 @@ function mayHaveServed(node: NodePaths): boolean {
   }
   try {
     const piece = Buffer.alloc(PIECE_BYTES);
-    for (let rest = ''; ; ) {
+    for (let rest = ''; ;) {
       const count = readSync(descriptor, piece);
       if (count === 0) return false;
       const text = rest + piece.toString('latin1', 0, count);

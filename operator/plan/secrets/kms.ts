@@ -6,8 +6,7 @@ import { gravest, missingSecret } from '../missing-secret.ts';
 import type { Snapshot } from '../snapshot.ts';
 
 export type KmsPlan =
-  | { readonly kind: 'known'; readonly kms: KmsConfig | undefined }
-  | { readonly kind: 'blocked'; readonly finding: Finding };
+  { readonly kind: 'known'; readonly kms: KmsConfig | undefined } | { readonly kind: 'blocked'; readonly finding: Finding };
 
 type Reference = { readonly name: string; readonly key: string };
 

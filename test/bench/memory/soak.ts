@@ -85,7 +85,7 @@ class Load implements AsyncDisposable {
   }
 
   async #run(client: MixedClient, keys: number): Promise<void> {
-    for (let index = 0; index < keys && !this.#stop.signal.aborted; ) {
+    for (let index = 0; index < keys && !this.#stop.signal.aborted;) {
       if (await this.#isServed(client.fill(index))) index++;
     }
     this.#filling--;

@@ -1,7 +1,7 @@
 /** A request gets one authorization decision however it is encoded or batched; its response shows only what the caller may read. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { makeMasterKey } from '../../../node/config/master-keys.ts';
 import { noVault, ROOT_TOKEN, startVault } from '../../node/kms/vault-server.ts';
 import { allow, type PolicyBench, policyBench, type Send, tagging, textIn, xml } from '../policy-bench.ts';
@@ -55,7 +55,7 @@ test('every encoding of a copy source gets the authorization decision of its pla
     namesVersion: fc.boolean(),
     query: fc.constantFrom('', `?partNumber=1&uploadId=${upload}`),
   });
-  const property = fc.asyncProperty(spelling, async ({ index, escapes, slash, namesVersion, query }) => {
+  const property = fc.property(spelling, async ({ index, escapes, slash, namesVersion, query }) => {
     const path = `copies/${keys[index]}`.replace(/./g, (sign, at: number) => (escapes[at] ? `%${sign.charCodeAt(0).toString(16)}` : sign));
     const source = slash + path + (namesVersion ? `?versionId=${versions[index]}` : '');
     const isDenied = index === 0 || (index === 2 && namesVersion);
@@ -143,7 +143,7 @@ test('each key of a batch delete gets the authorization decision of its single d
   ] as readonly { readonly key: string; readonly version?: string; readonly etag?: string }[];
   await bench.setUserPolicy(allow('s3:GetBucketLocation'));
   const seen = new Set<string>();
-  const property = fc.asyncProperty(run, async ({ statements: chosen, caller, bypass }) => {
+  const property = fc.property(run, async ({ statements: chosen, caller, bypass }) => {
     await bench.setBucketPolicy('batches', ...chosen);
     const headers = { 'x-amz-bypass-governance-retention': bypass };
     for (const { key, version, etag } of deletes) {

@@ -24,7 +24,7 @@ async function getObjects(send: Send, lines: readonly string[], headers: Parts['
   const { status: replyStatus, body } = await send('POST', '/bucket?batch', { body: lines.join('\n'), headers });
   assert.equal(replyStatus, 200, body.toString('utf8', 0, 500));
   const entries: Entry[] = [];
-  for (let at = 0; at < body.length; ) {
+  for (let at = 0; at < body.length;) {
     const start = body.indexOf('\n', at) + 1;
     assert.ok(start > at);
     const [status = '', length = '', size = '', tag = ''] = body.toString('utf8', at, start - 1).split(' ');

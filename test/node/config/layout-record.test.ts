@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { adoptingResource } from '../../../node/cli/recovery-report.ts';
 import { decodeLayoutRecord, encodeLayoutRecord, layoutRecordOf } from '../../../node/config/layout-record.ts';
 import { recoverLayout } from '../../../node/config/layout-recovery.ts';
 import { anyConfig, sampleConfig } from './sample-config.ts';
 
-test('a record is read as it was written, and holds no secret', () => {
-  fc.assert(
+test('a record is read as it was written, and holds no secret', async () => {
+  await fc.assert(
     fc.property(anyConfig, (config) => {
       const bytes = encodeLayoutRecord(layoutRecordOf(config));
       assert.equal(JSON.stringify(decodeLayoutRecord(bytes).members), JSON.stringify(layoutRecordOf(config).members));

@@ -1,7 +1,7 @@
 /** The node's configuration: what is accepted, and how every mistake is named. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describeProblem } from '../../../node/config/check.ts';
 import { configHash } from '../../../node/config/hash.ts';
 import { ConfigError, loadNodeConfig, parseNodeConfig } from '../../../node/config/load.ts';
@@ -23,8 +23,8 @@ function edited(change: (text: string) => string): string {
   return after;
 }
 
-test('a rendered configuration parses back to itself', () => {
-  fc.assert(
+test('a rendered configuration parses back to itself', async () => {
+  await fc.assert(
     fc.property(anyConfig, (config) => {
       const result = parseNodeConfig(renderNodeConfig(config));
       assert.deepEqual(result, { kind: 'ok', config });
@@ -187,7 +187,7 @@ test('a file that cannot be read is named', () => {
   );
 });
 
-test('reload tells live keys from those that wait for a restart and those that are refused', () => {
+test('reload tells live keys from those that wait for a restart and those that are refused', async () => {
   const config = sampleConfig();
   const next: NodeConfig = {
     ...config,
@@ -202,7 +202,7 @@ test('reload tells live keys from those that wait for a restart and those that a
     restart: ['io.cores'],
     refused: ['cluster.id'],
   });
-  fc.assert(
+  await fc.assert(
     fc.property(anyConfig, (any) => {
       assert.deepEqual(compareConfigs(any, structuredClone(any)), { live: [], restart: [], refused: [] });
     }),

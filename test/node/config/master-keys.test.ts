@@ -1,7 +1,7 @@
 /** Master keys are taken in every form that tools print, and whatever is wrong is said without showing them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describeProblem } from '../../../node/config/check.ts';
 import { parseNodeConfig } from '../../../node/config/load.ts';
 import { makeMasterKey, masterKeysOf, readMasterKey, writeMasterKey } from '../../../node/config/master-keys.ts';
@@ -22,8 +22,8 @@ const forms: Readonly<Record<string, (secret: Buffer) => string>> = {
 };
 
 for (const [name, write] of Object.entries(forms)) {
-  test(`a master key is read: ${name}`, () => {
-    fc.assert(
+  test(`a master key is read: ${name}`, async () => {
+    await fc.assert(
       fc.property(bytes, (secret) => {
         assert.deepEqual(readMasterKey(` 2026-12 : ${write(secret)}`), { id: '2026-12', secret });
       }),
@@ -31,8 +31,8 @@ for (const [name, write] of Object.entries(forms)) {
   });
 }
 
-test('a key that lacks its end, or stands in the place of the id, is refused', () => {
-  fc.assert(
+test('a key that lacks its end, or stands in the place of the id, is refused', async () => {
+  await fc.assert(
     fc.property(bytes, fc.integer({ min: 1, max: 40 }), (secret, missing) => {
       const text = secret.toString('base64url');
       assert.ok('problem' in readMasterKey(`a:${text.slice(0, -missing)}`));

@@ -1,5 +1,5 @@
 /** A small valid configuration for tests, and arbitrary ones for property tests. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { NodeConfig } from '../../../node/config/schema.ts';
 import { layoutHash } from '../../../node/layout/hash.ts';
 import { layoutPool } from '../../../node/layout/layout.ts';

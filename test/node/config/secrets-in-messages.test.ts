@@ -1,7 +1,7 @@
 /** Whatever mistake is made in a file that holds secrets, no message holds any of them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describeProblem } from '../../../node/config/check.ts';
 import { parseNodeConfig } from '../../../node/config/load.ts';
 import { renderNodeConfig } from '../../../node/config/render.ts';
@@ -114,7 +114,7 @@ function assertNothingShown(messages: string, secrets: readonly string[]): void 
 }
 
 /** Parsing a valid short file derives secrets from its credentials, slowly by design, so these are few. */
-const fewSecrets = fc.constantFrom(...fc.sample(anySecrets, { seed: 1, numRuns: 3 }));
+const fewSecrets = fc.constantFrom(...(await fc.sample(anySecrets, { seed: 1, numRuns: 3 })));
 
 const forms = {
   'long form': { write: nodeFile, secrets: anySecrets, runs: 100 },
@@ -124,9 +124,9 @@ const forms = {
 type Mistake = (text: string, place: number) => string;
 
 /** Returns how often there was a message. */
-function assertMessagesHide({ write, secrets: anyOnes, runs: numRuns }: (typeof forms)['long form'], make: Mistake): number {
+async function assertMessagesHide({ write, secrets: anyOnes, runs: numRuns }: (typeof forms)['long form'], make: Mistake): Promise<number> {
   let refused = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(anyOnes, fc.nat(), (secrets, place) => {
       const result = parseNodeConfig(make(write(secrets), place));
       if (result.kind === 'ok') return;
@@ -145,12 +145,12 @@ function assertMessagesHide({ write, secrets: anyOnes, runs: numRuns }: (typeof 
 
 for (const [name, form] of Object.entries(forms)) {
   for (const [mistake, make] of Object.entries(mistakes)) {
-    test(`no secret is shown, ${name}: ${mistake}`, () => {
-      assertMessagesHide(form, (text, place) => make(text, place % text.length));
+    test(`no secret is shown, ${name}: ${mistake}`, async () => {
+      await assertMessagesHide(form, (text, place) => make(text, place % text.length));
     });
   }
 
-  test(`no secret is shown, ${name}: several mistakes`, () => {
+  test(`no secret is shown, ${name}: several mistakes`, async () => {
     const all = Object.values(mistakes);
     const make: Mistake = (text, place) => {
       let wrong = text;
@@ -159,6 +159,7 @@ for (const [name, form] of Object.entries(forms)) {
       }
       return wrong;
     };
-    assert.ok(assertMessagesHide({ ...form, runs: 5 * form.runs }, make) > form.runs, 'hardly any mistake was refused');
+    const refused = await assertMessagesHide({ ...form, runs: 5 * form.runs }, make);
+    assert.ok(refused > form.runs, 'hardly any mistake was refused');
   });
 }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { posix, win32 } from 'node:path';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { archivePaths } from '../../../node/console/app/objects/archive-paths.ts';
 import { attachmentOf, decodeKey, fileNameOf, fitsInXml, foldersOf, keyProblem } from '../../../node/console/app/objects/keys.ts';
 import type { Entry } from '../../../node/console/app/objects/listing.ts';
@@ -25,14 +25,14 @@ test('keys are decoded, split and checked without losing a character', () => {
   assert.match(keyProblem('é'.repeat(513)) ?? '', /1026 bytes/);
 });
 
-test('the name of a download is no path, and cannot leave its header', () => {
+test('the name of a download is no path, and cannot leave its header', async () => {
   assert.deepEqual(['a/..', 'a/.bashrc', 'a\\b"\r\n.txt', 'x\u202egpj.exe'].map(fileNameOf), [
     'object',
     'bashrc',
     'a_b___.txt',
     'x_gpj.exe',
   ]);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary' }), (key) =>
       /^attachment; filename="[\w.-]+"; filename\*=UTF-8''[\w.~!%-]+$/.test(attachmentOf(key)),
     ),
@@ -61,7 +61,7 @@ test('after a failure, concurrent work starts nothing new and waits for what run
 test('a restore removes exactly the markers above the newest version of each key, wherever the pages end', async () => {
   const histories = fc.array(fc.array(fc.constantFrom<Entry['kind']>('object', 'delete-marker'), { maxLength: 5 }));
   await fc.assert(
-    fc.asyncProperty(histories, fc.integer({ min: 1, max: 4 }), async (kinds, pageSize) => {
+    fc.property(histories, fc.integer({ min: 1, max: 4 }), async (kinds, pageSize) => {
       const keys = kinds.map((ofKey, key) => ofKey.map((kind, age) => ({ kind, key: `${key}`, isLatest: age === 0, versionId: `${age}` })));
       const pages = Map.groupBy(keys.flat(), (_, index) => Math.floor(index / pageSize));
       const expected = keys.flatMap((versions, key) => versions.slice(0, Math.max(0, kinds[key]?.indexOf('object') ?? 0)));
@@ -70,13 +70,15 @@ test('a restore removes exactly the markers above the newest version of each key
   );
 });
 
-test('JSON is indented without changing its numbers', () => {
+test('JSON is indented without changing its numbers', async () => {
   assert.equal(
     prettyJson('{"id":12345678901234567891,"a":[1.0,{ }]}'),
     '{\n  "id": 12345678901234567891,\n  "a": [\n    1.0,\n    {}\n  ]\n}',
   );
   for (const text of ['{"cut":', `${'['.repeat(1000)}${']'.repeat(1000)}`]) assert.equal(prettyJson(text), text);
-  fc.assert(fc.property(fc.jsonValue({ maxDepth: 5 }), (value) => prettyJson(JSON.stringify(value)) === JSON.stringify(value, null, 2)));
+  await fc.assert(
+    fc.property(fc.jsonValue({ maxDepth: 5 }), (value) => prettyJson(JSON.stringify(value)) === JSON.stringify(value, null, 2)),
+  );
 });
 
 function read(header: string, dataBytes: number, declared = BigInt(header.length)): ReturnType<typeof readSafetensors> {
@@ -97,9 +99,9 @@ test('a safetensors header is read, and a malformed or huge one is refused', asy
   await assert.rejects(read('{', 0), /not JSON/);
 });
 
-test('any keys get distinct paths inside the folder of their archive, on Linux and Windows', () => {
+test('any keys get distinct paths inside the folder of their archive, on Linux and Windows', async () => {
   const piece = fc.constantFrom('/', '/', '..', '.', ' ', '\\', 'C:', 'a', 'A', '_', ' (2)', '\0', 'é'.repeat(130));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uniqueArray(fc.string({ unit: piece, maxLength: 5 }), { maxLength: 30, size: 'max' }), (names) => {
       const paths = archivePaths(names.map((name) => ({ name, isFolder: false })));
       for (const path of paths) {

@@ -1,7 +1,7 @@
 /** Typed buckets, folders and prefixes are normalized or refused. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { formatPercent } from '../../../node/console/app/ui/format.ts';
 import { prefixProblem, readFolder, readLocation } from '../../../node/console/app/ui/typed-paths.ts';
 
@@ -45,9 +45,9 @@ test('a folder that would not mean what it says is refused', () => {
   assert.match(readFolder('s3://data/a').problem ?? '', /not a URI/);
 });
 
-test('an accepted folder is canonical, and reads as itself', () => {
+test('an accepted folder is canonical, and reads as itself', async () => {
   const unit = fc.constantFrom('a', 'b', '/', '.', ' ', '*', '\n', '\u0015', 's3://data');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit }), (text) => {
       const { folder } = readFolder(text, 'data');
       if (folder === undefined) return;

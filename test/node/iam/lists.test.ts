@@ -35,7 +35,7 @@ async function namesIn({ call }: MemoryIam, action: string, words: Words = {}): 
   const lists: unknown[][] = [];
   for (const MaxItems of ['1', '3', '1000']) {
     const names: unknown[] = [];
-    for (let marker: Words | undefined = {}; marker !== undefined; ) {
+    for (let marker: Words | undefined = {}; marker !== undefined;) {
       const page: Result = await call(action, { ...words, ...marker, MaxItems });
       const members = Object.values(page).flatMap(membersOf);
       assert.ok(members.length <= Number(MaxItems));

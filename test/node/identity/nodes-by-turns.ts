@@ -1,6 +1,6 @@
 /** Several nodes over one memory, whose calls into the data plane take effect in an order that a test draws, until some of them die. */
 import { setImmediate } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { EngineError } from '../../../node/engine/errors.ts';
 import type { Primitives } from '../../../node/engine/primitives.ts';
 

@@ -1,5 +1,5 @@
 /** Random changes of identities, for tests. Names and numbers come from small sets, so that changes meet each other. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   countMembers,
   type EntityOf,

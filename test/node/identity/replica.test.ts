@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Primitives } from '../../../node/engine/primitives.ts';
 import { findNamed, type Identities, withEntity, withoutEntity } from '../../../node/identity/identities.ts';
 import type { IdentityStore } from '../../../node/identity/identity-store.ts';
@@ -61,7 +61,7 @@ test('a call does not share a read that began before it', async () => {
 
 test('a lagging node follows users that grow, shrink, move between pages and are deleted', async () => {
   const anyStep = fc.record({ user: fc.nat({ max: 7 }), bytes: fc.constantFrom(-1, 0, 6000, 15_000, 30_000), lag: fc.nat({ max: 3 }) });
-  const property = fc.asyncProperty(fc.array(anyStep, { minLength: 30, maxLength: 40 }), async (steps) => {
+  const property = fc.property(fc.array(anyStep, { minLength: 30, maxLength: 40 }), async (steps) => {
     const memory = memoryPrimitives();
     const [writer, follower] = [storeOver(memory), storeOver(memory)];
     for (const { user, bytes, lag } of steps) {

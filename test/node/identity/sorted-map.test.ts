@@ -1,7 +1,7 @@
 /** The immutable sorted map, against a plain map as its model. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SortedMap } from '../../../node/identity/sorted-map.ts';
 
 const anyKey = fc.string({ unit: fc.constantFrom('a', 'b', 'c'), maxLength: 4 });
@@ -21,7 +21,7 @@ function edited(start: Pair, edits: readonly (readonly [string, number | undefin
   return { map, model };
 }
 
-test('lookups, ranges, counts and differences agree with a plain map, and edits leave older versions intact', () => {
+test('lookups, ranges, counts and differences agree with a plain map, and edits leave older versions intact', async () => {
   const property = fc.property(anyEdits, anyEdits, anyKey, anyKey, (first, second, prefix, from) => {
     const older = edited({ map: SortedMap.empty(), model: new Map() }, first);
     const newer = edited(older, second);
@@ -35,7 +35,7 @@ test('lookups, ranges, counts and differences agree with a plain map, and edits 
     const changes = all.map((key) => [older.model.get(key), newer.model.get(key)]).filter(([before, after]) => before !== after);
     assert.deepEqual([...newer.map.changesSince(older.map)], changes);
   });
-  fc.assert(property, { numRuns: 300, seed: 1 });
+  await fc.assert(property, { numRuns: 300, seed: 1 });
 });
 
 test('keys that arrive in order do not make the tree deep enough to overflow the stack', () => {

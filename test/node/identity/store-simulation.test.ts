@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { EngineError } from '../../../node/engine/errors.ts';
 import type { Primitives } from '../../../node/engine/primitives.ts';
 import { findById, type Identities, listEntities, nobody, withEntity } from '../../../node/identity/identities.ts';
@@ -142,7 +142,7 @@ function withVersion(primitives: Primitives, delay: number): Primitives {
 test('identities stay linearizable and enforced through concurrent changes, crashes and the migration', async () => {
   let [calls, pageWrites] = [0, 0];
   const scenario = fc.record({ changes: anyChanges, nodes: fc.tuple(anyNode, anyNode, anyNode), first: anyDelay, bursts: anyBursts });
-  const property = fc.asyncProperty(scenario, async ({ changes, nodes, first, bursts }) => {
+  const property = fc.property(scenario, async ({ changes, nodes, first, bursts }) => {
     const world = new World();
     const founder = storeOver(withVersion(world.primitives, first));
     for (const change of firstChanges) await world.change(founder, change);

@@ -1,7 +1,7 @@
 /** The assessment and the safety rule, against a model that knows which slots hold each acknowledged write. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { assessSet, type SetFacts, type SlotCondition, type SlotFacts } from '../../../node/layout/health.ts';
 import { type Coding, quorums } from '../../../node/layout/quorum.ts';
 import { type Replacement, whyNotLost, whyNotReplaced, whyNotStopped } from '../../../node/layout/safety.ts';
@@ -71,7 +71,7 @@ function replacement(node: number, { slots }: SetFacts): Replacement {
   return { node, name: `node-${node}`, members, poweredOff: new Set(), confirmation: 'by hand' };
 }
 
-test('the state of a set follows from its quorums, and no write has fewer shards than it claims', () => {
+test('the state of a set follows from its quorums, and no write has fewer shards than it claims', async () => {
   const states = new Set<string>();
   const property = fc.property(anyCase, ({ set }) => {
     const { size, write, meet } = quorums(set);
@@ -93,11 +93,11 @@ test('the state of a set follows from its quorums, and no write has fewer shards
     assert.ok(minShards <= worstShards(set));
     assert.ok(minShards >= Math.min(write, worstShards(set)));
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
   assert.deepEqual([...states].toSorted(), ['Degraded', 'Healing', 'Healthy', 'Offline', 'ReadOnly', 'full']);
 });
 
-test('a node that may stop leaves every write readable, and a writable set writable', () => {
+test('a node that may stop leaves every write readable, and a writable set writable', async () => {
   let allowed = 0;
   const property = fc.property(anyCase, fc.constantFrom('Writable', 'Readable'), ({ set, node }, keep) => {
     if (whyNotStopped([set], { node, name: 'it', keep }) !== undefined) return;
@@ -108,11 +108,11 @@ test('a node that may stop leaves every write readable, and a writable set writa
     assert.notEqual(state, 'Offline');
     if (keep === 'Writable' && !assessSet(set).full) assert.notEqual(state, 'ReadOnly');
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
   assert.ok(allowed > 300, `${allowed} restarts`);
 });
 
-test('a node that may be replaced holds no shard that a write needs, whether or not the cluster runs', () => {
+test('a node that may be replaced holds no shard that a write needs, whether or not the cluster runs', async () => {
   let allowed = 0;
   const property = fc.property(anyCase, fc.boolean(), fc.boolean(), ({ set, node }, isAutomatic, isClusterStopped) => {
     if (whyNotReplaced([set], { ...replacement(node, set), isAutomatic, isClusterStopped }) !== undefined) return;
@@ -121,7 +121,7 @@ test('a node that may be replaced holds no shard that a write needs, whether or 
     const fencing = set.slots.filter((slot) => slot.node !== node && slot.condition !== 'Unreachable');
     assert.ok(fencing.length >= quorums(set).write);
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
   assert.ok(allowed > 300, `${allowed} replacements`);
 });
 
@@ -148,7 +148,7 @@ test('a set with unrecoverable objects is Degraded, but does not hold back resta
   assert.equal(whyNotStopped([set], { node: 0, name: 'it', keep: 'Writable' }), undefined);
 });
 
-test('slow slots may lack any write, and still no restart or replacement leaves one unreadable', () => {
+test('slow slots may lack any write, and still no restart or replacement leaves one unreadable', async () => {
   let allowed = 0;
   const property = fc.property(anyCase, fc.uniqueArray(fc.nat(11), { minLength: 1, maxLength: 3 }), ({ set, node }, slow) => {
     const isSlow = (slot: SlotFacts): boolean => slow.includes(slot.node) && slot.condition === 'Redundant';
@@ -163,6 +163,6 @@ test('slow slots may lack any write, and still no restart or replacement leaves 
     allowed += Number(slow.includes(node));
     assert.ok(worstShards(actual, node) >= set.data);
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
   assert.ok(allowed > 50, `${allowed} stops of slow nodes`);
 });

@@ -1,7 +1,7 @@
 /** Layout: every drive once, spread over nodes and zones; quorums as the protocol's table lists them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { layoutHash } from '../../../node/layout/hash.ts';
 import { describeSet, type LayoutNode, layoutPool, maximumPerNode } from '../../../node/layout/layout.ts';
 import { defaultCoding, quorums, tolerance } from '../../../node/layout/quorum.ts';
@@ -36,8 +36,8 @@ function gcd(left: number, right: number): number {
   return right === 0 ? left : gcd(right, left % right);
 }
 
-test('layout uses every drive exactly once and spreads each set over as many nodes as there are', () => {
-  fc.assert(
+test('layout uses every drive exactly once and spreads each set over as many nodes as there are', async () => {
+  await fc.assert(
     fc.property(pool, (input) => {
       const sets = layoutPool(input);
       const size = input.data + input.parity;
@@ -53,8 +53,8 @@ test('layout uses every drive exactly once and spreads each set over as many nod
   );
 });
 
-test('layout gives each zone of equal size its equal part of every set', () => {
-  fc.assert(
+test('layout gives each zone of equal size its equal part of every set', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 5 }),
       fc.integer({ min: 1, max: 4 }),
@@ -73,8 +73,8 @@ test('layout gives each zone of equal size its equal part of every set', () => {
   );
 });
 
-test('layout does not depend on the order of nodes', () => {
-  fc.assert(
+test('layout does not depend on the order of nodes', async () => {
+  await fc.assert(
     fc.property(pool, (input) => {
       assert.deepEqual(layoutPool({ ...input, nodes: input.nodes.toReversed() }), layoutPool(input));
     }),
@@ -159,8 +159,8 @@ test('tolerances equal the table', () => {
   assert.equal(tolerance({ data: 3, parity: 1 }, 1).spareShards, 0);
 });
 
-test('any two quorums meet, and an acknowledged version can be decoded', () => {
-  fc.assert(
+test('any two quorums meet, and an acknowledged version can be decoded', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 15 }), fc.integer({ min: 1, max: 15 }), (data, parity) => {
       fc.pre(data + parity <= 16);
       const { size, write, meet, read } = quorums({ data, parity });
@@ -201,8 +201,8 @@ test('the default coding keeps writes on without one node, and gives most usable
   }
 });
 
-test('the default coding, laid out, survives the loss of any node', () => {
-  fc.assert(
+test('the default coding, laid out, survives the loss of any node', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 40 }), fc.integer({ min: 1, max: 16 }), (count, drivesPerNode) => {
       const coding = defaultCoding(count, drivesPerNode);
       fc.pre(coding !== undefined);

@@ -17,7 +17,7 @@ const unfinished: World = { progress: () => ({ complete: false }) };
 /** Passes until nothing changes. Every node, however long it was away, accepts each layout. */
 function settle(first: Layout, wishes: readonly PoolWish[], world: World = {}): LayoutDecision & { readonly steps: string[] } {
   const [layouts, steps] = [[first], [] as string[]];
-  for (let decision: LayoutDecision = { layout: first, pools: [] }; ; ) {
+  for (let decision: LayoutDecision = { layout: first, pools: [] }; ;) {
     const remembered = wishes.map((wish, index) => ({ ...wish, state: decision.pools[index]?.state }));
     const next = nextLayout(decision.layout, remembered, reportsOf(decision.layout, world));
     if (next.layout === decision.layout && statesOf(next) === statesOf(decision)) return { ...next, steps };

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { placeKey } from './place-key.ts';
 
 type Vector = {
@@ -29,12 +29,14 @@ test('placement equals the golden vectors', () => {
   }
 });
 
-test('placement does not depend on the order of sets', () => {
-  fc.assert(fc.property(anyObject, anySets, (object, sets) => assert.equal(placeKey(object, sets.toReversed()), placeKey(object, sets))));
+test('placement does not depend on the order of sets', async () => {
+  await fc.assert(
+    fc.property(anyObject, anySets, (object, sets) => assert.equal(placeKey(object, sets.toReversed()), placeKey(object, sets))),
+  );
 });
 
-test('a removed set moves only the keys that it held', () => {
-  fc.assert(
+test('a removed set moves only the keys that it held', async () => {
+  await fc.assert(
     fc.property(anyObject, anySets, fc.nat(), (object, sets, index) => {
       fc.pre(sets.length > 1);
       // Unequal weights on both sides of the removal, so that both use the same score.
@@ -66,8 +68,8 @@ test('sets receive keys in proportion to their weights', () => {
   assert.ok(Math.abs((counts[2] ?? 0) - 2000) < 158, `counts ${counts}`);
 });
 
-test('a set of weight 0 takes no keys while there are others', () => {
-  fc.assert(
+test('a set of weight 0 takes no keys while there are others', async () => {
+  await fc.assert(
     fc.property(anyObject, (object) =>
       assert.notEqual(
         placeKey(object, [

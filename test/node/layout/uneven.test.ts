@@ -1,7 +1,7 @@
 /** Layouts that every host computes for itself: as even as can be, the same whatever the order, and the same for ever. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { layoutHash } from '../../../node/layout/hash.ts';
 import { maximumPerNode } from '../../../node/layout/layout.ts';
 import { describeLosses } from '../../../node/layout/losses.ts';
@@ -22,8 +22,8 @@ const cluster = fc
     return { pool: 'p', nodes: counts.map((count, id) => ({ id: 3 * id, drives: count })), data: size - m, parity: m, weight: 1 };
   });
 
-test('every drive has one slot, and no set has more of a node than it must', () => {
-  fc.assert(
+test('every drive has one slot, and no set has more of a node than it must', async () => {
+  await fc.assert(
     fc.property(cluster, (input) => {
       const sets = layoutNodes(input);
       const used = sets.flatMap((set) => set.slots.map((slot) => `${slot.node}/${slot.drive}`));
@@ -40,8 +40,8 @@ test('every drive has one slot, and no set has more of a node than it must', () 
   );
 });
 
-test('the order of nodes makes no difference', () => {
-  fc.assert(
+test('the order of nodes makes no difference', async () => {
+  await fc.assert(
     fc.property(cluster, (input) => {
       assert.deepEqual(layoutNodes({ ...input, nodes: input.nodes.toReversed() }), layoutNodes(input));
     }),

@@ -1,7 +1,7 @@
 /** The assessment: states, tolerances, problems and capacity for given reports. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { tolerance } from '../../../node/layout/quorum.ts';
 import { assess, type Observed } from '../../../node/overview/assess.ts';
 import { DRIVE_BYTES, healthyCluster, NOW_MS, withDrive, withMember, withNodeDown, withReport } from './observations.ts';
@@ -34,7 +34,7 @@ test('a 2 + 2 set loses writes with two nodes and reads with three, and keeps th
   assert.equal(states[2]?.capacity.rawBytes, 4 * DRIVE_BYTES);
 });
 
-test('whatever has failed, the cluster survives the further failures that it claims to tolerate', () => {
+test('whatever has failed, the cluster survives the further failures that it claims to tolerate', async () => {
   const base = healthyCluster(8, 4, { data: 8, parity: 8 });
   const node = fc.integer({ min: 0, max: 7 });
   const change = fc.constantFrom({ state: 'Failed' }, { redundancy: 'Backfilling' }, { redundancy: 'Healing' }, { isFull: true });
@@ -47,7 +47,7 @@ test('whatever has failed, the cluster survives the further failures that it cla
     if (writes !== null) assert.notEqual(without(down + writes.nodes).writes, null);
     if (reads !== null) assert.notEqual(without(down + reads.nodes).reads, null);
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 test('a drive that is being backfilled does not count as redundancy, and shows its progress', () => {

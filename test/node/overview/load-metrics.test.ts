@@ -1,7 +1,7 @@
 /** The metrics of users and buckets. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { RawLoad } from '../../../node/engine/addon.ts';
 import { renderMetrics } from '../../../node/metrics/registry.ts';
 import { NO_COUNTS } from '../../../node/overview/load/counts.ts';
@@ -23,11 +23,11 @@ function startNode() {
   };
 }
 
-test('a label has at most 21 values, no series ever falls, and every request counts once', () => {
+test('a label has at most 21 values, no series ever falls, and every request counts once', async () => {
   const counts = fc.record({ requests: fc.nat(1000), readBytes: fc.nat(1000), writeBytes: fc.nat(1000), refusals: fc.nat(3) });
   const loads = fc.uniqueArray(fc.tuple(fc.nat(60), counts), { selector: ([name]) => name, maxLength: 40, size: 'max' });
   const steps = fc.array(fc.tuple(loads, fc.nat(5)), { maxLength: 20, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (all) => {
       const node = startNode();
       const last = new Map<string, number>();

@@ -1,7 +1,7 @@
 /** The load of users and buckets, from a node's samples to the status of the cluster. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { withVisibleLoad } from '../../../node/cluster-api/visible-load.ts';
 import type { RawLoad } from '../../../node/engine/addon.ts';
 import { assess } from '../../../node/overview/assess.ts';
@@ -65,7 +65,7 @@ test('a lister, a checkpoint and a refused user lead the list among thousands', 
   );
 });
 
-test('while the nodes report all users, the rates are exact and the first three by each measure are shown', () => {
+test('while the nodes report all users, the rates are exact and the first three by each measure are shown', async () => {
   const counts = fc.record<Counts>({
     requests: fc.integer({ min: 1, max: 999 }),
     readBytes: fc.nat(),
@@ -73,7 +73,7 @@ test('while the nodes report all users, the rates are exact and the first three 
     refusals: fc.nat(9),
   });
   const node = fc.uniqueArray(fc.tuple(fc.nat(40), counts), { selector: ([name]) => name, maxLength: MAX_REPORTED, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(node, { minLength: 1 }), (nodes) => {
       const loads = nodes.map((own) => own.map(([name, some]) => user(String(name), some)));
       const { users } = mergeLoad(loads.map((own, id) => reportOf(own, id)));
@@ -101,14 +101,14 @@ test('while the nodes report all users, the rates are exact and the first three 
   );
 });
 
-test('a user who is the least busy on every node, and the busiest of the cluster, is found', () => {
+test('a user who is the least busy on every node, and the busiest of the cluster, is found', async () => {
   const scenario = fc.tuple(
     fc.constantFrom(16, 64, 256),
     fc.integer({ min: 40, max: 80 }),
     fc.nat(),
     fc.constantFrom('requests', 'readBytes'),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(scenario, ([nodes, locals, salt, measure]) => {
       const loadsOf = (id: number): RawLoad[] => [
         ...many(locals, (index) => user(`local-${salt}-${id}-${index}`, { [measure]: 150 })),

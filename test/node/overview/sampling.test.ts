@@ -1,7 +1,7 @@
 /** Samples and merged traffic. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { History, type Sampled } from '../../../node/overview/history.ts';
 import type { Interval } from '../../../node/overview/report.ts';
 import { mergeTraffic, sum } from '../../../node/overview/traffic.ts';
@@ -57,7 +57,7 @@ test('percentiles come from the merged histograms', () => {
   assert.deepEqual([point?.timeMs, point?.requestsPerSecond, point?.p50Ms, point?.p99Ms], [2007, 500, 0.755, 75]);
 });
 
-test('merging keeps every request, wherever the nodes sample', () => {
+test('merging keeps every request, wherever the nodes sample', async () => {
   const spans = fc.array(fc.tuple(fc.nat(50_000), fc.integer({ min: 1, max: 9000 }), fc.integer({ min: 1, max: 1000 })));
   const property = fc.property(spans, (parts) => {
     const intervals = parts.map(
@@ -66,7 +66,7 @@ test('merging keeps every request, wherever the nodes sample', () => {
     const points = mergeTraffic([IDLE, ...intervals], { untilMs: 60_000, wallOffsetMs: 0 });
     assert.ok(Math.abs(sum(points, (point) => 2 * point.requestsPerSecond) - sum(parts, (part) => part[2])) < 1e-6);
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 test('the growth that a move between pools caused is forgotten when the move ends', () => {

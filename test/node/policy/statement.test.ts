@@ -1,7 +1,7 @@
 /** The lines of any policy that is accepted say the same as the policy, and its wildcards mean what they mean in AWS. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Condition, encodeStatements, type Statement } from '../../../node/policy/statement.ts';
 import { fits } from '../../../node/policy/wildcards.ts';
 import { escapedLines } from '../../../node/text/lines.ts';
@@ -47,8 +47,8 @@ const fields = fc.record({
   ),
 });
 
-test('the lines of any policy read back as its statements', () => {
-  fc.assert(
+test('the lines of any policy read back as its statements', async () => {
+  await fc.assert(
     fc.property(fc.array(fields, { minLength: 1, maxLength: 5 }), (all) => {
       const document = JSON.stringify({ Statement: all });
       const statements = statementsOf(document);
@@ -65,8 +65,8 @@ test('the lines of any policy read back as its statements', () => {
   );
 });
 
-test('any text comes back from its line, whatever stands around it', () => {
-  fc.assert(
+test('any text comes back from its line, whatever stands around it', async () => {
+  await fc.assert(
     fc.property(awkward, awkward, (one, other) => {
       assert.equal(escapedLines.value(escapedLines.encode(['other', other], ['source', one]), 'source'), one);
     }),
@@ -74,9 +74,9 @@ test('any text comes back from its line, whatever stands around it', () => {
   assert.equal(escapedLines.value('sources a\n', 'source'), undefined);
 });
 
-test('a pattern fits what a regular expression says', () => {
+test('a pattern fits what a regular expression says', async () => {
   const short = fc.string({ unit: fc.constantFrom('a', 'b', '*', '?'), maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(short, fc.string({ unit: fc.constantFrom('a', 'b'), maxLength: 10 }), (pattern, subject) => {
       const expression = new RegExp(`^${pattern.replaceAll('*', '.*').replaceAll('?', '.')}$`);
       assert.equal(fits(pattern, subject), expression.test(subject), `${pattern} and ${subject}`);

@@ -1,7 +1,7 @@
 /** ACLs and ownership of buckets: grants come back as they were put, and are stored in the format that the data plane evaluates. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { ControlReply } from '../../../node/engine/requests.ts';
 import { type AccessList, accessControlPolicy, GROUPS, type Grant, PERMISSIONS } from '../../../node/s3/access/acl.ts';
 import { readRequestedAcl } from '../../../node/s3/access/requested-acl.ts';
@@ -91,11 +91,11 @@ function shownAndPut(list: AccessList): AccessList {
   return readRequestedAcl(controlRequest('PUT', '/bucket?acl', { body }), OWNER.id);
 }
 
-test('any list is the same after it was stored, shown and put again', () => {
+test('any list is the same after it was stored, shown and put again', async () => {
   const grants = ['owner' as const, ...GROUPS].flatMap((grantee) => PERMISSIONS.map((permission) => ({ grantee, permission })));
   const ownerships = fc.constantFrom(...OWNERSHIPS.slice(1), 'none' as const);
   const anyAccess = fc.tuple(ownerships, fc.shuffledSubarray(grants)).map(([ownership, list]): BucketAccess => ({ ownership, list }));
-  fc.assert(
+  await fc.assert(
     fc.property(anyAccess, (access) => {
       const stored = parseAccess(accessText('bucket', access));
       assert.deepEqual(stored, access);

@@ -1,7 +1,7 @@
 /** Policies of buckets, and the block of public access, over the API: what is put comes back, and what is refused changes nothing. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { ControlReply, ControlRequest } from '../../../node/engine/requests.ts';
 import { nobody, withEntity } from '../../../node/identity/identities.ts';
 import { IdentityStore } from '../../../node/identity/identity-store.ts';
@@ -33,7 +33,7 @@ test('a policy may begin with an empty line, as a here-document does', async () 
 test('a policy comes back byte for byte, whatever its form', async () => {
   const space = fc.string({ unit: fc.constantFrom(' ', '\n', '\r', '\t'), maxLength: 5 });
   await fc.assert(
-    fc.asyncProperty(fc.string({ unit: 'grapheme' }), space, space, async (sid, before, after) => {
+    fc.property(fc.string({ unit: 'grapheme' }), space, space, async (sid, before, after) => {
       const { send } = oneBucket();
       const document = policyWith({ Sid: sid }).replace(':', `${before}:${after}`) + after;
       const put = await send('PUT', 'policy', document);

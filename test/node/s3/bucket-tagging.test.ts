@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { ControlReply } from '../../../node/engine/requests.ts';
 import { parseXml } from '../../../node/xml/reader.ts';
 import { controlRequest, documentOf, memoryRouter, oneBucket, type Send } from './s3-fixture.ts';
@@ -78,7 +78,7 @@ test('text that tags may have comes back as it was', async () => {
     },
   );
   await fc.assert(
-    fc.asyncProperty(tags, async (pairs) => {
+    fc.property(tags, async (pairs) => {
       const { send } = oneBucket();
       assert.equal((await put(send, bodyOf(pairs))).status, 204);
       assert.deepEqual(await tagsOf(send), pairs);

@@ -1,7 +1,7 @@
 /** Configurations of websites: what comes back is what was put, and the data plane finds its words in the stored text. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { ControlReply } from '../../../node/engine/requests.ts';
 import { websiteDocument, websiteText } from '../../../node/s3/settings/website.ts';
 import { parseXml } from '../../../node/xml/reader.ts';
@@ -47,13 +47,13 @@ for (const [name, inside, text] of [
   });
 }
 
-test('any text survives, and none reads as a word of the stored text', () => {
+test('any text survives, and none reads as a word of the stored text', async () => {
   const text = fc.oneof(
     fc.string({ unit: 'grapheme' }),
     fc.constantFrom('a\nrule\nhost evil', 'a\u2028rule', '\r\n%0A', ' rule ', 'index b'),
   );
   const routing = fc.record({ KeyPrefixEquals: text, ReplaceKeyPrefixWith: text });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(routing, { minLength: 1, maxLength: 3 }), (pairs) => {
       const RoutingRule = pairs.map(({ KeyPrefixEquals, ReplaceKeyPrefixWith }) => ({
         Condition: { KeyPrefixEquals },

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Operation } from '../../../node/s3/operation.ts';
 import { operations } from '../../../node/s3/operations.ts';
 import { findOperation } from '../../../node/s3/routes.ts';
@@ -102,8 +102,8 @@ test('the data plane passes on every parameter that a read knows', () => {
   );
 });
 
-test('an unknown parameter beside a known one makes it no operation', () => {
-  fc.assert(
+test('an unknown parameter beside a known one makes it no operation', async () => {
+  await fc.assert(
     fc.property(fc.constantFrom(...known), fc.stringMatching(/^[a-zA-Z][a-zA-Z0-9-]{0,12}$/), ([method, target], name) => {
       fc.pre(!/^x-/i.test(name) && !new RegExp(`[?&]${name}\\b`).test(target));
       const request = controlRequest(method, `${target}${target.includes('?') ? '&' : '?'}${name}=1`);

@@ -1,7 +1,7 @@
 /** XML out and in: what survives, and what is refused. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { nodeTables } from '../../../node/main/node-tables.ts';
 import { parseXml } from '../../../node/xml/reader.ts';
 import { buildErrorXml, buildXml } from '../../../node/xml/writer.ts';
@@ -24,8 +24,8 @@ test('an error document has no namespace', () => {
   );
 });
 
-test('any key comes back from a document as it went in', () => {
-  fc.assert(
+test('any key comes back from a document as it went in', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.string({ unit: 'grapheme' }), { minLength: 1 }), (keys) => {
       const document = buildXml('Delete', { Object: keys.map((Key) => ({ Key })) });
       const read = parseXml(Buffer.from(document), 'Delete')
@@ -138,8 +138,8 @@ for (const [name, body] of [
   });
 }
 
-test('any bytes are read or refused, never anything else', () => {
-  fc.assert(
+test('any bytes are read or refused, never anything else', async () => {
+  await fc.assert(
     fc.property(
       fc.oneof(
         fc.uint8Array({ maxLength: 200 }),

@@ -1,7 +1,7 @@
 /** Sizes, durations and whole numbers as people write them: read with one meaning, or refused. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { check, describeProblem } from '../../../node/config/check.ts';
 import { readDuration } from '../../../node/text/duration.ts';
 import { readInteger, readWholeNumber } from '../../../node/text/number.ts';
@@ -26,9 +26,9 @@ test('sizes', () => {
   reads(readSize, known, ['1.000', '1.5', '1.5B', '1,5GB', 'GB', '-1G', '5iB', '5 GB x', '9999P']);
 });
 
-test('every size that a resource may have is read', () => {
+test('every size that a resource may have is read', async () => {
   const sizes = fc.stringMatching(new RegExp(SIZE_PATTERN)).filter((text) => Number.parseFloat(text) < 8);
-  fc.assert(fc.property(sizes, (text) => readSize(text) !== undefined));
+  await fc.assert(fc.property(sizes, (text) => readSize(text) !== undefined));
 });
 
 test('durations', () => {

@@ -1,12 +1,12 @@
 /** Times as RFC 3339 has them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { readTime } from '../../../node/text/time.ts';
 
-test('every time is read back, to the second', () => {
+test('every time is read back, to the second', async () => {
   const times = fc.date({ min: new Date(0), max: new Date('9999-12-31T00:00:00Z'), noInvalidDate: true });
-  fc.assert(fc.property(times, (time) => readTime(time.toISOString()) === time.getTime() - time.getUTCMilliseconds()));
+  await fc.assert(fc.property(times, (time) => readTime(time.toISOString()) === time.getTime() - time.getUTCMilliseconds()));
 });
 
 test('zones count, and what is no time is none', () => {

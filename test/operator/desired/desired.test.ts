@@ -1,7 +1,7 @@
 /** The Kubernetes objects and configuration files for a resource. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parse as parseToml } from 'smol-toml';
 import { configHash } from '../../../node/config/hash.ts';
 import { LATER_FILE } from '../../../node/config/later-keys.ts';
@@ -43,8 +43,8 @@ const anyCluster = fc
     candidates: sampleCandidates(nodes * pools, zones),
   }));
 
-test('every node gets a valid configuration that agrees with all others on everything but itself', () => {
-  fc.assert(
+test('every node gets a valid configuration that agrees with all others on everything but itself', async () => {
+  await fc.assert(
     fc.property(anyCluster, ({ cluster, candidates }) => {
       const all = configs(planCluster(samplePlanInput(cluster, candidates)));
       assert.equal(all.length, candidates.length);
@@ -92,8 +92,8 @@ test('nodes are configured with what to log, and the target bucket', () => {
   });
 });
 
-test('a recorded layout is returned unchanged, and another pool only adds to it', () => {
-  fc.assert(
+test('a recorded layout is returned unchanged, and another pool only adds to it', async () => {
+  await fc.assert(
     fc.property(anyCluster, ({ cluster, candidates }) => {
       const first = applied(planCluster(samplePlanInput(cluster, candidates)));
       const again = desiredLayout({ pools: cluster.spec.pools, members: first.members }, first.layout);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createQueue, type WorkResult } from '../../../operator/kube/queue.ts';
 import { eventually } from '../../support/wait.ts';
 
@@ -87,7 +87,7 @@ test('an earlier time wins over a later one, and adding now over both', async ()
 
 test('whatever is added in whatever order, no key runs twice at once and the last addition is always seen', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(fc.tuple(fc.constantFrom('a', 'b', 'c'), fc.integer({ min: 0, max: 3 })), { maxLength: 40 }),
       async (additions) => {
         const running = new Set<string>();

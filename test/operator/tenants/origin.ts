@@ -21,7 +21,9 @@ export async function startOrigin(address = '127.0.0.1'): Promise<Origin> {
   const config = { ...sample, listen, cluster: { ...sample.cluster, id: 'd'.repeat(32) }, credentials: [keys] };
   let node = new NodeProcess(folder.path, config);
   const stop = (): Promise<unknown> => node.end('SIGKILL');
-  started.defer(async () => void (await stop()));
+  started.defer(async () => {
+    await stop();
+  });
   await node.ready();
   const signer = { accessKey: keys.access_key, secretKey: keys.secret_key, region: config.cluster.region };
   const storage = createStorageClient({ nodes: [address], port, signer, tls: undefined, nowMs: Date.now });

@@ -1,7 +1,7 @@
 /** Access key rotation: at every step pods have working keys, and no key outlives its grace period. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type KeysPlan, type OldKey, planKeys } from '../../../operator/tenants/user/plan-keys.ts';
 
 const GRACE_MS = 100;
@@ -74,8 +74,8 @@ function play(world: World, events: readonly { readonly kind: 'pass' | 'wait' | 
   }
 }
 
-test('keys in the Secret work, also for their time after it, whenever the operator is killed', () => {
-  fc.assert(
+test('keys in the Secret work, also for their time after it, whenever the operator is killed', async () => {
+  await fc.assert(
     fc.property(fc.array(event, { maxLength: 40 }), (events) => {
       const world = new World();
       play(world, events);

@@ -43,9 +43,9 @@ describe('rate limits', () => {
     const job = user('team', 'own');
     const spec = { rateLimit: { requestsPerSecond: 500, bytesPerSecond: '1Gi' } };
     assert.match(messageOf(await tenants.apply(job, spec)), /500 requests\/s, 1\.0 GiB\/s \(OpenLakeUser\)/);
-    await tenants.restart(
-      async () => void (await tenants.storage.iam('DeleteUserRateLimit', { UserName: 'team.own', Source: 'OpenLakeUser' })),
-    );
+    await tenants.restart(async () => {
+      await tenants.storage.iam('DeleteUserRateLimit', { UserName: 'team.own', Source: 'OpenLakeUser' });
+    });
     await becomes(() => limitsOf('User', 'team.own'), '500 requests/s, 1.0 GiB/s (OpenLakeUser)');
     await tenants.apply(job, {});
     assert.equal(await limitsOf('User', 'team.own'), '');

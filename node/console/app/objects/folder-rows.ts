@@ -45,7 +45,7 @@ async function listItems({ api, openFolder, mayListObjects }: Reader, listing: L
 async function listWhole(reader: Reader, listing: Listing, onListed: (count: number) => void): Promise<Item[] | null> {
   const items: Item[] = [];
   let count = 0;
-  for (let cursor: Cursor | undefined = FIRST_PAGE; cursor !== undefined; ) {
+  for (let cursor: Cursor | undefined = FIRST_PAGE; cursor !== undefined;) {
     onListed(count);
     const page = await listItems(reader, { ...listing, pageSize: LARGEST_PAGE }, cursor);
     items.push(...page.items);

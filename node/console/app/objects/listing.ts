@@ -111,7 +111,7 @@ export async function listVersionsOfKey(s3: S3Client, listing: Listing, cursor: 
 }
 
 export async function* listAll(s3: S3Client, listing: Listing, list = listPage): AsyncGenerator<readonly Entry[]> {
-  for (let cursor: Cursor | undefined = FIRST_PAGE; cursor !== undefined; ) {
+  for (let cursor: Cursor | undefined = FIRST_PAGE; cursor !== undefined;) {
     const page: ListingPage = await list(s3, listing, cursor);
     yield page.entries;
     cursor = page.next;

@@ -8,8 +8,7 @@ const ADDRESS = /:\/\/|^(s3a?:\/|arn:aws:)/i;
 
 /** `problem` is a sentence. */
 export type Typed<Value> =
-  | (Value & { readonly problem?: undefined })
-  | (Partial<Record<keyof Value, undefined>> & { readonly problem: string });
+  (Value & { readonly problem?: undefined }) | (Partial<Record<keyof Value, undefined>> & { readonly problem: string });
 
 /** A terminal acts on control characters even between quotes, and a reader does not see them. */
 export function hasInvisible(text: string): boolean {

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { quorums } from '../../../../node/layout/quorum.ts';
 import { LargeFleet, NODES } from '../large-fleet.ts';
 
@@ -65,9 +65,9 @@ const anyStep = fc.oneof(
   { weight: 4, arbitrary: fc.constant({ kind: 'time' } as const) },
 );
 
-test('whatever breaks, heals or is drained: no restart takes a set below its write quorum, and no drain does so besides', () => {
+test('whatever breaks, heals or is drained: no restart takes a set below its write quorum, and no drain does so besides', async () => {
   let [restarts, drains] = [0, 0];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...codings), fc.array(anyStep, { minLength: 20, maxLength: 60 }), (coding, steps) => {
       const fleet = new LargeFleet(coding);
       for (const step of steps) {

@@ -1,7 +1,7 @@
 /** The health of erasure sets, for which two nodes must agree. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { LayoutStatus } from '../../../../operator/api/status.ts';
 import { isBootstrapped, mergeSetViews } from '../../../../operator/plan/health/sets.ts';
 import type { NodeView } from '../../../../operator/plan/snapshot.ts';
@@ -95,8 +95,8 @@ test('slots that do not serve are named', () => {
   assert.equal(merged([view(0, 3), view(1, 3)]).reason, 'slot 3 (node 3, drive 0) is Unreachable');
 });
 
-test('a merged state never claims more than two views support', () => {
-  fc.assert(
+test('a merged state never claims more than two views support', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: 0, max: 4 }), { maxLength: 6 }), (votes) => {
       const health = merged(votes.map((voting, nodeId) => view(nodeId, voting)));
       const supported = votes.filter((voting) => voting === health.voting).length;

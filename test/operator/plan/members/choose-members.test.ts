@@ -1,7 +1,7 @@
 /** Which nodes become members, and the reason for each that does not. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Taint, tolerationsOf } from '../../../../operator/desired/tolerations.ts';
 import { chooseMembers, whyNotEligible } from '../../../../operator/plan/members/choose-members.ts';
 import { planCluster } from '../../../../operator/plan/members/plan-cluster.ts';
@@ -111,8 +111,8 @@ test('too few eligible nodes block, with a reason for each node', () => {
   assert.match(result.message, /^pool p0 needs 4 nodes, 3 are eligible\n {2}gpu-1: has no GPU/);
 });
 
-test('members stay as they are, whatever happens to labels and candidates; ids are never reused', () => {
-  fc.assert(
+test('members stay as they are, whatever happens to labels and candidates; ids are never reused', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 8 }), fc.integer({ min: 4, max: 12 }), (left, total) => {
       const one = sampleCluster();
       const first = chooseMembers(one, { candidates: sampleCandidates(total), members: [] });

@@ -1,7 +1,7 @@
 /** Two operators choose the same nodes at the same moment. In any order of their steps, no node gets pods of both clusters. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { planPass } from '../../../../operator/plan/pass.ts';
 import type { ObservedNode, OtherCluster, Snapshot } from '../../../../operator/plan/snapshot.ts';
 import { carryOut, freshSnapshot } from '../../sample-snapshot.ts';
@@ -45,9 +45,9 @@ function act(of: Side, seen: Snapshot): void {
   of.hasPods ||= made;
 }
 
-test('however reading and writing of two operators interleave, no node gets pods of both, and both clusters start where there is room', () => {
+test('however reading and writing of two operators interleave, no node gets pods of both, and both clusters start where there is room', async () => {
   const steps = fc.array(fc.record({ who: fc.constantFrom<0 | 1>(0, 1), reads: fc.boolean() }), { maxLength: 24 });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, fc.boolean(), (order, isFirstSmaller) => {
       const sides = [side(isFirstSmaller ? 'a' : 'b', 8), side(isFirstSmaller ? 'b' : 'a', 8)] as const;
       const seen: [Snapshot | undefined, Snapshot | undefined] = [undefined, undefined];

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { validatePeerCertificates } from '../../../../node/tls/peer-certificates.ts';
 import type { ClusterStatus } from '../../../../operator/api/status.ts';
 import type { PeerTlsSpec } from '../../../../operator/api/tls.ts';
@@ -302,8 +302,8 @@ const action = fc.oneof(
   fc.record({ kind: fc.constant('settle' as const) }),
 );
 
-test('with any changes of the spec and any lagging nodes, every two nodes can link, and all converge to the spec', () => {
-  fc.assert(
+test('with any changes of the spec and any lagging nodes, every two nodes can link, and all converge to the spec', async () => {
+  await fc.assert(
     fc.property(fc.array(action, { maxLength: 60, size: 'max' }), (actions) => {
       const world = new World();
       for (const step of actions) {

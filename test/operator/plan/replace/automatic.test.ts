@@ -1,7 +1,7 @@
 /** Automatic replacement: when a spare takes over, and that no order of failures, partitions and operator restarts makes it unsafe. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { quorums } from '../../../../node/layout/quorum.ts';
 import type { MemberStatus } from '../../../../operator/api/status.ts';
 import type { Snapshot } from '../../../../operator/plan/snapshot.ts';
@@ -184,10 +184,10 @@ function take(witness: Witness, next: Step): void {
   for (const seconds of next.kind === 'wait' ? [55, 55, 1] : [1]) witness.pass(seconds);
 }
 
-test('in any order of failures, partitions, requests and operator restarts, every move is safe', () => {
+test('in any order of failures, partitions, requests and operator restarts, every move is safe', async () => {
   const failure: Step[] = [{ kind: 'toggle', nodes: [3] }, { kind: 'wait' }];
   let automatic = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 10, maxLength: 25 }), (steps) => {
       const witness = new Witness();
       for (const next of steps) take(witness, next);

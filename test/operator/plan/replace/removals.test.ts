@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { V1Deployment, V1Node, V1ObjectMeta } from '@kubernetes/client-node';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { observeNode } from '../../../../operator/observe/nodes.ts';
 import type { ObservedNode, Snapshot } from '../../../../operator/plan/snapshot.ts';
 import { seed } from '../../../support/random.ts';
@@ -259,7 +259,7 @@ for (const [members, parity, numRuns] of [
   [4, 2, 25],
   [16, 4, 4],
 ] as const) {
-  test(`in any order of marks, drains and backfills, ${members - parity} + ${parity} loses one member at a time, and all marked ones move`, () => {
+  test(`in any order of marks, drains and backfills, ${members - parity} + ${parity} loses one member at a time, and all marked ones move`, async () => {
     const holds = fc.property(fc.array(step, { minLength: 12, maxLength: 30 }), (steps) => {
       const cluster = new Guarded(members, parity);
       const { fleet } = cluster;
@@ -286,6 +286,6 @@ for (const [members, parity, numRuns] of [
       }
       assert.deepEqual(new Set(fleet.moved()), marked);
     });
-    fc.assert(holds, { seed, numRuns });
+    await fc.assert(holds, { seed, numRuns });
   });
 }

@@ -1,7 +1,7 @@
 /** Members that share no erasure set restart together, after a canary and only while every restarted member is back. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { check } from '../../../../node/config/check.ts';
 import { quorums } from '../../../../node/layout/quorum.ts';
 import { batchOf, StatusSchema } from '../../../../operator/api/status.ts';
@@ -28,7 +28,7 @@ for (const [nodes, update, batches, largest] of [
   });
 }
 
-test('whatever happens meanwhile, a rollout has at most one member of each set down, and the set keeps its write quorum', () => {
+test('whatever happens meanwhile, a rollout has at most one member of each set down, and the set keeps its write quorum', async () => {
   const anyStep = fc.record({
     kind: fc.constantFrom('pass', 'pass', 'pass', 'pass', 'pass', 'up', 'up', 'up', 'heal', 'cordon', 'uncordon', 'kill'),
     id: fc.nat(23),
@@ -60,7 +60,7 @@ test('whatever happens meanwhile, a rollout has at most one member of each set d
       }
     }
   });
-  fc.assert(holds, { seed, numRuns: 40 });
+  await fc.assert(holds, { seed, numRuns: 40 });
   assert.ok(together > 10, `only ${together} batches had several members`);
 });
 

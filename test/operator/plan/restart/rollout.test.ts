@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { quorums } from '../../../../node/layout/quorum.ts';
 import { planPass } from '../../../../operator/plan/pass.ts';
 import type { ObservedNode, ObservedPod, Snapshot } from '../../../../operator/plan/snapshot.ts';
@@ -220,9 +220,9 @@ const anyStep = fc.oneof(
   { weight: 2, arbitrary: fc.record({ kind: fc.constant('image' as const), tag: fc.nat(3) }) },
 );
 
-test('in any world: one deletion a pass, never a second member, no set below its quorum by our doing', () => {
+test('in any world: one deletion a pass, never a second member, no set below its quorum by our doing', async () => {
   let restarts = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...shapes), fc.array(anyStep, { minLength: 20, maxLength: 80 }), (shape, steps) => {
       let snapshot = running(shape);
       const away = new Set<number>();
