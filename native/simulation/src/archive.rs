@@ -3,6 +3,7 @@
 
 mod changes;
 mod damage;
+mod late_puts;
 mod stocking;
 
 use crate::cluster::Cluster;
@@ -39,8 +40,8 @@ struct Version {
 
 #[derive(Clone)]
 struct Contents {
-    /// The keys of PUTs with an unknown outcome, which may take effect at any time.
-    pub in_doubt: Vec<Bytes>,
+    /// PUTs with an unknown outcome, which may take effect at any time.
+    pub in_doubt: Vec<late_puts::InDoubt>,
     bucket: BucketView,
     versions: Vec<Version>,
     uploads: Vec<(Bytes, [u8; 16])>,
@@ -195,11 +196,7 @@ impl Archive {
             }
             contents.list(&serving).await
         })?;
-        // Only a key that was not listed before may have appeared.
-        let late = self.contents.in_doubt.iter().map(|key| format!("{key:?}"));
-        let late: Vec<String> = late.filter(|key| !self.listed.contains(key)).collect();
-        let known = listed.lines().filter(|line| !late.iter().any(|key| line.contains(key)));
-        if !known.eq(self.listed.lines()) {
+        if !late_puts::explain_changes(&self.contents.in_doubt, &self.listed, &listed) {
             return Err(format!("the archive was\n{}\nand is\n{listed}", self.listed));
         }
         Ok(())

@@ -1,5 +1,6 @@
 //! Changes of the archive's keys by the features of a run. A change may fail; what it has acknowledged must stay.
 
+use super::late_puts::InDoubt;
 use super::{Archive, Contents, NAME, Version, at_some_node, patiently};
 use crate::cluster::Cluster;
 use crate::features::{Feature, Scenario};
@@ -197,7 +198,8 @@ impl Writer {
         let mut body = ValueBody::new(value, size, 1 << 16).encrypted(encryption);
         let stored = store.put(target.clone(), &mut body).await;
         if matches!(stored, Err(StoreError::Unknown(_))) {
-            self.contents.borrow_mut().in_doubt.push(target.key.clone());
+            let key = target.key.clone();
+            self.contents.borrow_mut().in_doubt.push(InDoubt { key, size });
         }
         let info = stored?;
         self.note(&target, info.version_id, (value, size));
