@@ -20,15 +20,21 @@ def _reading_configuration() -> Iterator[None]:
         raise ValueError(f"the AWS configuration is invalid: {error}") from error
 
 
+def _new_session(profile: str | None, overrides: dict[str, str], keys: tuple[str, str, str | None] | None) -> botocore.session.Session:
+    with _reading_configuration():
+        session = botocore.session.Session(profile=profile)
+    # Set on the session, these also apply to its STS requests.
+    for name, value in overrides.items():
+        session.set_config_variable(name, value)
+    if keys is not None:
+        session.set_credentials(*keys)
+    return session
+
+
 class BotocoreSession:
     def __init__(self, profile: str | None, overrides: dict[str, str], keys: tuple[str, str, str | None] | None) -> None:
-        with _reading_configuration():
-            self._session = botocore.session.Session(profile=profile)
-        # Set on the session, these also apply to its STS requests.
-        for name, value in overrides.items():
-            self._session.set_config_variable(name, value)
-        if keys is not None:
-            self._session.set_credentials(*keys)
+        self._arguments = (profile, overrides, keys)
+        self._session = _new_session(*self._arguments)
 
     def variable(self, name: str) -> Any:
         with _reading_configuration():
@@ -46,6 +52,9 @@ class BotocoreSession:
         except ClientError as error:
             code = error.response.get("Error", {}).get("Code", "CredentialsError")
             is_refusal = error.response.get("ResponseMetadata", {}).get("HTTPStatusCode") in (400, 401, 403)
+            if is_refusal:
+                # botocore would repeat the refusal for some seconds, even after the caller has corrected the token or the role.
+                self._session = _new_session(*self._arguments)
             message = f"cannot get credentials: {error}"
             raise (denied(message, code) if is_refusal else failed(message, code)) from error
         except (BotoCoreError, OSError, RuntimeError) as error:
