@@ -5,7 +5,9 @@ import { run } from '../../operator/local/prepare.mjs';
 import { makePythonEnvironment, pythonEnvironment, pythonFolder } from './python-clients.mjs';
 
 const MODEL = 'HuggingFaceTB/SmolLM2-135M';
-const HUB = ['huggingface_hub==2.8.0'];
+const HUB = ['huggingface_hub==2.10.0'];
+/** The timeout is explicit because the client fails with one of more than 24 days, which some mirrors ask for. */
+const SETTINGS = ['HF_HUB_DISABLE_TELEMETRY=1', 'HF_HUB_ETAG_TIMEOUT=1800'];
 const DOWNLOAD = `
 import sys, huggingface_hub
 for name in ('config.json', 'model.safetensors', 'tokenizer.json', 'tokenizer_config.json'):
@@ -18,6 +20,6 @@ const folder = join(dirname(pythonFolder), 'SmolLM2-135M');
 if (!existsSync(join(folder, 'ready'))) {
   makePythonEnvironment(HUB, 'the client of Hugging Face');
   console.log(`provision: ${MODEL} (270 MB): a real model for the tests of openlake.torch`);
-  run('env', ['HF_HUB_DISABLE_TELEMETRY=1', join(pythonEnvironment(HUB), 'bin', 'python'), '-c', DOWNLOAD, MODEL, folder]);
+  run('env', [...SETTINGS, join(pythonEnvironment(HUB), 'bin', 'python'), '-c', DOWNLOAD, MODEL, folder]);
   writeFileSync(join(folder, 'ready'), '');
 }
