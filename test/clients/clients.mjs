@@ -37,7 +37,7 @@ export const withTorch = [CONNECTOR, STREAMER, LMCACHE, 'runai-model-streamer==0
 export const MSC = ['multi-storage-client[boto3]==1.7.0', BOTO3, AWSCRT];
 
 /** small-ranges.test.ts runs all its programs in this environment. */
-export const withLance = ['pylance==15.0.0', PYARROW, 'safetensors==0.8.0'];
+export const withLance = ['pylance==15.0.0', PYARROW, 'numpy', 'safetensors==0.8.0'];
 
 /** Spark brings Hadoop; the others are what S3A uses of AWS. */
 const withHadoop = [HADOOP, SPARK, ...['s3', 's3-transfer-manager', 'sts'].map((part) => `software.amazon.awssdk:${part}:2.35.4`)];
