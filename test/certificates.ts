@@ -53,7 +53,9 @@ export class CertificateAuthority {
     writeFileSync(path.join(this.#folder, 'index.txt'), '');
     this.#openssl('genpkey', '-algorithm', 'ed25519', '-out', 'ca.key');
     const subject = ['-subj', `/CN=${name}`, '-addext', 'basicConstraints=critical,CA:TRUE'];
-    this.#openssl('req', '-x509', '-new', '-key', 'ca.key', '-days', '3650', ...subject, '-out', 'ca.pem');
+    // Python 3.13 and newer refuse a CA without it.
+    const usage = ['-addext', 'keyUsage=critical,keyCertSign,cRLSign'];
+    this.#openssl('req', '-x509', '-new', '-key', 'ca.key', '-days', '3650', ...subject, ...usage, '-out', 'ca.pem');
   }
 
   /** The CA certificate. */
