@@ -85,25 +85,25 @@ export function hashWithDependencies(crate) {
 }
 
 function subfolders(folder) {
+  if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() !== true) return [];
   return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => (entry.isDirectory() ? [join(folder, entry.name)] : []));
 }
 
-/** Folders below `target` in which cargo keeps fingerprints: one per profile, and one per profile of each cross-compilation target. */
-function fingerprintFolders(target) {
-  return subfolders(target)
-    .flatMap((folder) => [folder, ...subfolders(folder)])
-    .map((profile) => join(profile, '.fingerprint'))
-    .filter((folder) => existsSync(folder));
+/** The fingerprints of the workspace's crates. Cargo keeps them in `[TRIPLE/]PROFILE/build/PACKAGE/HASH/fingerprint`. */
+function fingerprints(target) {
+  const profiles = subfolders(target).flatMap((folder) => [folder, ...subfolders(folder)]);
+  const packages = profiles.flatMap((profile) => subfolders(join(profile, 'build')));
+  return packages.flatMap((folder) => {
+    const crate = /^openlake-(\w+)$/.exec(basename(folder))?.[1];
+    return crate === undefined ? [] : subfolders(folder).map((unit) => ({ crate, folder: join(unit, 'fingerprint') }));
+  });
 }
-
-/** The workspace crate that a fingerprint belongs to, if any. */
-const crateOf = (unit) => /^openlake-(\w+)-[0-9a-f]+$/.exec(unit)?.[1];
 
 /** The crates that cargo has compiled after a time. After the note's, that was a plain cargo call or a run that was cut off, with unknown sources. */
 function compiledSince(target, sinceMs) {
   const isNewer = (path) => statSync(path).mtimeMs > sinceMs;
-  const units = fingerprintFolders(target).flatMap(subfolders);
-  return new Set(units.filter((unit) => crateOf(basename(unit)) && filesBelow(unit).some(isNewer)).map((unit) => crateOf(basename(unit))));
+  const compiled = fingerprints(target).filter(({ folder }) => filesBelow(folder).some(isNewer));
+  return new Set(compiled.map(({ crate }) => crate));
 }
 
 function setTimes(folder, time) {
@@ -132,12 +132,8 @@ export function trustContent(target) {
     const unnoted = compiledSince(target, notedMs);
     const changed = crates.filter((crate) => known[crate] !== hashes[crate] || unnoted.has(crate));
     const stale = withDependents(changed, crates);
-    for (const folder of fingerprintFolders(target)) {
-      for (const name of readdirSync(folder)) {
-        const crate = crateOf(name);
-        if (crate !== undefined && (hashes[crate] === undefined || stale.has(crate)))
-          rmSync(join(folder, name), { recursive: true, force: true });
-      }
+    for (const { crate, folder } of fingerprints(target)) {
+      if (hashes[crate] === undefined || stale.has(crate)) rmSync(folder, { recursive: true, force: true });
     }
     setTimes(target, new Date(startedMs));
     writeFileSync(note, JSON.stringify(hashes, undefined, 2));

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -70,4 +70,24 @@ test('concurrent builds in one target folder each get the data plane of their ow
   await waitUntil('the second build', () => second.log.includes('waiting for another build') || second.child.exitCode !== null);
   rmSync(busy);
   assert.deepEqual(await Promise.all([first.result, second.result]), ['first', 'second']);
+});
+
+// The layout of the target folder is internal to cargo, and has changed between its releases.
+test('the real cargo recompiles a crate whose content has changed, although its files are older than the build', async (context) => {
+  const folder = mkdtempSync(join(tmpdir(), 'openlake-workspace-'));
+  context.after(() => rmSync(folder, { recursive: true, force: true }));
+  const target = join(folder, 'target');
+  mkdirSync(join(folder, 'sample/src'), { recursive: true });
+  writeFileSync(join(folder, 'Cargo.toml'), '[workspace]\nresolver = "3"\nmembers = ["sample"]\n');
+  writeFileSync(join(folder, 'sample/Cargo.toml'), '[package]\nname = "openlake-sample"\nedition = "2024"\n');
+  cpSync(join(import.meta.dirname, '../../native/content-freshness.mjs'), join(folder, 'content-freshness.mjs'));
+  const { trustContent } = await import(join(folder, 'content-freshness.mjs'));
+  for (const text of ['first', 'second']) {
+    writeFileSync(join(folder, 'sample/src/main.rs'), `fn main() { print!("${text}") }`);
+    execFileSync('cargo', ['generate-lockfile', '--quiet', '--offline'], { cwd: folder });
+    const note = trustContent(target);
+    const printed = execFileSync('cargo', ['run', '--quiet', '--offline', '--target-dir', target], { cwd: folder, encoding: 'utf8' });
+    note();
+    assert.equal(printed, text);
+  }
 });

@@ -7,7 +7,8 @@ import { type TestContext, test } from 'node:test';
 import { EXTERNAL_INPUTS, trustContent } from '../../native/content-freshness.mjs';
 
 const LONG_AGO = new Date('2020-01-01T00:00:00Z');
-const UNITS = ['openlake-io-0123456789abcdef', 'openlake-drive-0123456789abcdef', 'libc-0123456789abcdef'] as const;
+const UNITS = ['openlake-io', 'openlake-drive', 'libc'] as const;
+const fingerprint = (unit: string): string => join('build', unit, '0123456789abcdef', 'fingerprint');
 
 /** A target folder as cargo leaves it, with one fingerprint for each of two own crates and one from outside. */
 function target(
@@ -16,7 +17,7 @@ function target(
 ): { readonly folder: string; readonly fill: () => void; readonly kept: () => readonly string[] } {
   const folder = mkdtempSync(join(tmpdir(), 'openlake-target-'));
   context.after(() => rmSync(folder, { recursive: true, force: true }));
-  const path = (unit: string): string => join(folder, profile, '.fingerprint', unit);
+  const path = (unit: string): string => join(folder, profile, fingerprint(unit));
   const fill = (): void => {
     for (const unit of UNITS) {
       mkdirSync(path(unit), { recursive: true });
@@ -42,7 +43,7 @@ test('what was noted stays, and is newer than any source', (context) => {
   trustContent(folder);
   assert.deepEqual(kept(), UNITS);
   const source = statSync(join(import.meta.dirname, '../../native/io/Cargo.toml'));
-  assert.ok(statSync(join(folder, 'release/.fingerprint', UNITS[0], 'dep-lib')).mtimeMs >= source.mtimeMs);
+  assert.ok(statSync(join(folder, 'release', fingerprint(UNITS[0]), 'dep-lib')).mtimeMs >= source.mtimeMs);
 });
 
 test('a crate of other content is compiled again', (context) => {
@@ -75,7 +76,7 @@ test('a crate that a plain cargo call compiled after the note is compiled again'
   fill();
   note();
   const later = new Date(Date.now() + 60_000);
-  utimesSync(join(folder, 'release/.fingerprint', UNITS[1], 'dep-lib'), later, later);
+  utimesSync(join(folder, 'release', fingerprint(UNITS[1]), 'dep-lib'), later, later);
   trustContent(folder);
   assert.deepEqual(kept(), [UNITS[0], UNITS[2]]);
 });
@@ -87,7 +88,7 @@ test('a run that was cut off loses what it compiled, and nothing else', (context
   note();
   trustContent(folder);
   const later = new Date(Date.now() + 60_000);
-  utimesSync(join(folder, 'release/.fingerprint', UNITS[1], 'dep-lib'), later, later);
+  utimesSync(join(folder, 'release', fingerprint(UNITS[1]), 'dep-lib'), later, later);
   trustContent(folder);
   assert.deepEqual(kept(), [UNITS[0], UNITS[2]]);
 });
