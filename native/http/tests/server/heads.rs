@@ -1,9 +1,11 @@
 //! Heads that are malformed, slow, incomplete or damaged.
 
-use crate::client::Ask;
-use crate::world::{World, with_limits, with_server};
+use crate::client::{Ask, Client};
+use crate::world::{World, tables, with_limits, with_server, without_timeouts};
 use openlake_http::Limits;
 use std::time::Duration;
+
+const PROBE: &str = "GET /-/live HTTP/1.1\r\nhost: a\r\n\r\n";
 
 #[test]
 fn heads_may_arrive_byte_by_byte() {
@@ -19,13 +21,14 @@ fn heads_may_arrive_byte_by_byte() {
 
 #[test]
 fn malformed_heads_are_answered_and_closed() {
-    // With a short timeout the timers are checked often, so that the test need not wait long for the connection to close.
+    // A server that starts with a short timeout checks its timers often, so that the test need not wait long for the connection to close.
     with_limits(
         Limits {
             head_timeout_ms: 400,
             ..Limits::default()
         },
         async |world: World| {
+            world.server.set_tables(tables(without_timeouts()));
             let long = format!("GET /{} HTTP/1.1\r\nhost: a\r\n\r\n", "k".repeat(9000));
             let huge = format!("GET / HTTP/1.1\r\nhost: a\r\nx: {}\r\n\r\n", "v".repeat(20_000));
             for (head, status, code) in [
@@ -49,7 +52,7 @@ fn malformed_heads_are_answered_and_closed() {
                 (huge.as_str(), 400, "RequestHeaderSectionTooLarge"),
             ] {
                 let mut client = world.client().await;
-                client.send(format!("{head}GET /-/live HTTP/1.1\r\nhost: a\r\n\r\n")).await;
+                client.send(format!("{head}{PROBE}")).await;
                 let answer = client.read(false).await;
                 assert_eq!(answer.error(), (status, code.to_owned()), "{:?}", head.get(..80));
                 assert_eq!(answer.header("connection"), Some("close"));
@@ -80,6 +83,16 @@ fn unsigned_and_unreadable_requests_are_refused() {
     });
 }
 
+/// A connection to which `limits` apply after its next request. On a busy machine, short ones would end its TLS handshake.
+async fn established_client(world: &World, limits: &Limits) -> Client {
+    world.server.set_tables(tables(without_timeouts()));
+    let mut client = world.client().await;
+    client.send(PROBE).await;
+    assert_eq!(client.read(false).await.status, 200);
+    world.server.set_tables(tables(limits.clone()));
+    client
+}
+
 #[test]
 fn slow_heads_get_408_and_idle_connections_close() {
     let limits = Limits {
@@ -87,62 +100,58 @@ fn slow_heads_get_408_and_idle_connections_close() {
         idle_timeout_ms: 160,
         ..Limits::default()
     };
-    with_limits(limits, async |world: World| {
-        let mut client = world.client().await;
-        client.send("GET /-/live HT").await;
+    with_limits(limits.clone(), async |world: World| {
+        let mut client = established_client(&world, &limits).await;
+        client.send(format!("{PROBE}GET /-/live HT")).await;
+        assert_eq!(client.read(false).await.status, 200);
         assert!(client.read_head().await.starts_with("HTTP/1.1 408 "));
         assert!(client.is_closed().await);
-        let mut client = world.client().await;
+        let mut client = established_client(&world, &limits).await;
+        client.send(PROBE).await;
+        assert_eq!(client.read(false).await.status, 200);
         assert!(client.is_closed().await);
     });
 }
 
 #[test]
 fn garbage_never_stops_the_server() {
-    with_limits(
-        Limits {
-            head_timeout_ms: 40,
-            idle_timeout_ms: 40,
-            ..Limits::default()
-        },
-        async |world: World| {
-            let seed = world.runtime.random_u64();
-            println!("seed {seed}");
-            let mut state = seed | 1;
-            let mut next = |bound: usize| {
-                // xorshift64 (Marsaglia, 2003)
-                state ^= state << 13;
-                state ^= state >> 7;
-                state ^= state << 17;
-                (state % bound as u64) as usize
-            };
-            const PIECES: [&str; 16] = [
-                "GET ",
-                "PUT ",
-                "/bucket/k",
-                " HTTP/1.1\r\n",
-                "host: a\r\n",
-                "\r\n",
-                "\n",
-                "\r",
-                "content-length: 5\r\n",
-                "transfer-encoding: chunked\r\n",
-                "authorization: AWS4-HMAC-SHA256 Credential=",
-                "?X-Amz-Signature=a&X-Amz-Algorithm=",
-                "5\r\nabcde\r\n",
-                "%",
-                "\0",
-                "expect: 100-continue\r\n",
-            ];
-            for _ in 0..60 {
-                let mut client = world.client().await;
-                let text: String = (0..next(12)).map(|_| PIECES[next(PIECES.len())]).collect();
-                client.send(text).await;
-                let _ = world.runtime.timeout(Duration::from_millis(4), client.is_closed()).await;
-            }
+    with_limits(without_timeouts(), async |world: World| {
+        let seed = world.runtime.random_u64();
+        println!("seed {seed}");
+        let mut state = seed | 1;
+        let mut next = |bound: usize| {
+            // xorshift64 (Marsaglia, 2003)
+            state ^= state << 13;
+            state ^= state >> 7;
+            state ^= state << 17;
+            (state % bound as u64) as usize
+        };
+        const PIECES: [&str; 16] = [
+            "GET ",
+            "PUT ",
+            "/bucket/k",
+            " HTTP/1.1\r\n",
+            "host: a\r\n",
+            "\r\n",
+            "\n",
+            "\r",
+            "content-length: 5\r\n",
+            "transfer-encoding: chunked\r\n",
+            "authorization: AWS4-HMAC-SHA256 Credential=",
+            "?X-Amz-Signature=a&X-Amz-Algorithm=",
+            "5\r\nabcde\r\n",
+            "%",
+            "\0",
+            "expect: 100-continue\r\n",
+        ];
+        for _ in 0..60 {
             let mut client = world.client().await;
-            client.send("GET /-/live HTTP/1.1\r\nhost: a\r\n\r\n").await;
-            assert_eq!(client.read(false).await.status, 200);
-        },
-    );
+            let text: String = (0..next(12)).map(|_| PIECES[next(PIECES.len())]).collect();
+            client.send(text).await;
+            let _ = world.runtime.timeout(Duration::from_millis(4), client.is_closed()).await;
+        }
+        let mut client = world.client().await;
+        client.send(PROBE).await;
+        assert_eq!(client.read(false).await.status, 200);
+    });
 }
