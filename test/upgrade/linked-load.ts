@@ -1,6 +1,6 @@
 /** A remote, a linked bucket of each mode, and requests without retries that keep their links busy during an upgrade. */
 import assert from 'node:assert/strict';
-import { randomBytes } from 'node:crypto';
+import { hash, randomBytes } from 'node:crypto';
 import type { NodeConfig } from '../../node/config/schema.ts';
 import { LINK_MODES } from '../../node/text/link-options.ts';
 import { openlake } from '../cluster/cluster.ts';
@@ -11,6 +11,9 @@ import { startOrigin } from '../operator/tenants/origin.ts';
 import { waitUntil } from '../support/wait.ts';
 
 const UPLOADING = ['backup', 'writeback'];
+/** Each name of a step has its own imported objects, so that none is evicted while another step reads it. */
+const MAX_NAMES = 4;
+const IMPORTED_PER_NAME = 2;
 
 export type LinkedLoad = AsyncDisposable & {
   readonly remotes: NonNullable<NodeConfig['remotes']>;
@@ -32,9 +35,10 @@ export async function startLinkedLoad(address?: string, guard = 'Uploads'): Prom
     rawClient({ AWS_ENDPOINT_URL: endpoint, AWS_ACCESS_KEY_ID: keys.access_key, AWS_SECRET_ACCESS_KEY: keys.secret_key }),
   );
   const remote = (bucket: string): Bucket => new Bucket([originClient], bucket);
-  const imported = randomObjects('imported/', 8, 100_000);
+  const imported = randomObjects('imported/', MAX_NAMES * IMPORTED_PER_NAME, 100_000);
   const written = new Map<string, Buffer>();
   const steps = new Map<string, number>();
+  const readBuckets = new Set<string>();
   for (const mode of LINK_MODES) {
     const bucket = remote(mode.toLowerCase());
     await bucket.must('PUT', '');
@@ -47,21 +51,26 @@ export async function startLinkedLoad(address?: string, guard = 'Uploads'): Prom
     // Most new keys are never written again, so no later upload can hide a lost one.
     const objects = { [`${name}/${number}`]: randomBytes(number % 16 === 0 ? 600_000 : 2000), [`${name}/latest`]: randomBytes(2000) };
     // Old enough to have been uploaded.
-    const deleted = number % 4 === 2 ? `${name}/${number / 2}` : undefined;
+    const older = `${name}/${Math.floor(number / 2)}`;
+    const olderBody = written.get(older);
+    const deleted = number % 4 === 2 ? older : undefined;
     for (const bucket of UPLOADING.map((one) => new Bucket([client], one))) {
       await bucket.put(objects);
-      await bucket.assertServes(objects);
+      for (const [key, body] of Object.entries(objects)) await checkStored(bucket, key, body);
+      if (olderBody !== undefined && (await checkStored(bucket, older, olderBody))) readBuckets.add(bucket.name);
       if (deleted !== undefined) await bucket.must('DELETE', deleted);
     }
     for (const [key, body] of Object.entries(objects)) written.set(key, body);
     if (deleted !== undefined) written.delete(deleted);
-    const [key, body] = Object.entries(imported)[number % 8] ?? assert.fail('no object');
+    const firstImported = [...steps.keys()].indexOf(name) * IMPORTED_PER_NAME;
+    const [key, body] = Object.entries(imported)[firstImported + (number % IMPORTED_PER_NAME)] ?? assert.fail('too many names');
     const readOnly = new Bucket([client], 'readonly');
     await readOnly.assertServes({ [key]: body });
     await readOnly.must('POST', '', { query: `remote-evict&prefix=${encodeURIComponent(key)}` });
   };
 
   const verify: LinkedLoad['verify'] = async (env) => {
+    assert.deepEqual(readBuckets, new Set(UPLOADING), 'the buckets from which steps have read');
     using client = rawClient(env);
     // 0.4.0 guarded every local copy of such a link, and a migration may depend on that.
     const { body } = await new Bucket([client], 'writeback').must('GET', '', { query: 'remote' });
@@ -81,6 +90,18 @@ export async function startLinkedLoad(address?: string, guard = 'Uploads'): Prom
   const remotes = [{ name: 'origin', endpoint, ...keys }];
   const kept = stack.move();
   return { remotes, link, sync, step, verify, [Symbol.asyncDispose]: () => kept.disposeAsync() };
+}
+
+/**
+ * Checks an object's ETag, and its bytes if it is uploaded. Returns whether it is. An upload replaces the object's record, and nodes up to
+ * 0.5.0 can answer a GET that overlaps this with 503 (docs/operating/upgrading.md, "Upgrading from 0.5.0").
+ */
+async function checkStored(bucket: Bucket, key: string, body: Buffer): Promise<boolean> {
+  const { headers } = await bucket.must('HEAD', key);
+  assert.equal(headers['etag'], `"${hash('md5', body)}"`, `${bucket.name}/${key}`);
+  const isUploaded = headers['x-amz-replication-status'] === 'COMPLETED';
+  if (isUploaded) await bucket.assertServes({ [key]: body });
+  return isUploaded;
 }
 
 async function link(env: Environment): Promise<void> {
