@@ -67,7 +67,7 @@ function checks(): readonly Defined[] {
     ...commands(check('types'), {
       tsc: [bin('tsc'), '--noEmit', '-p', '.'],
       'tsc for the console': [bin('tsc'), '--noEmit', '-p', 'node/console/app'],
-      // As an installed package runs, on older versions of Node too.
+      // The package contains only compiled TypeScript, so none of its files may import JavaScript.
       'tsc for the package': [bin('tsc'), '--noEmit', '-p', 'operator/cli/package.tsconfig.json'],
       'tsc for JavaScript': [process.execPath, 'test/lint/javascript-types.ts'],
     }),
