@@ -2,7 +2,7 @@
 
 import pytest
 from test_copy import contents
-from test_copy_losses import codes, put, safetensors
+from test_copy_losses import codes, pickled, put, safetensors
 from test_copy_options import SINGLE, sharded, stored
 
 from openlake import _copy
@@ -40,6 +40,33 @@ def test_a_download_does_not_replace_weights_with_a_pointer(origin, bucket_url, 
     outcomes = _copy.copy(origin, source, write(tmp_path, MODEL), False)
     assert contents(tmp_path) == MODEL
     assert codes(outcomes) == ["IncompleteFolder"] * len(MODEL)
+
+
+@pytest.mark.parametrize(("name", "whole"), [(SINGLE, safetensors()), ("pytorch_model.bin", pickled())], ids=["safetensors", "pickled"])
+@pytest.mark.parametrize("is_download", [True, False])
+def test_a_truncated_object_does_not_replace_weights(origin, bucket_url, tmp_path, name, whole, is_download):
+    model = {name: whole, "config.json": b"{}"}
+    source = put(origin, f"{bucket_url}/cut/", {name: whole[:-30], "config.json": b"[]"})
+    target = write(tmp_path, model) if is_download else put(origin, f"{bucket_url}/m/", model)
+    outcomes = _copy.copy(origin, source, target, False)
+    assert (contents(tmp_path) if is_download else stored(origin, target)) == model
+    assert codes(outcomes) == ["IncompleteFolder"] * len(model)
+
+
+def test_a_truncated_object_supersedes_nothing_even_if_it_is_there_already(origin, bucket_url):
+    cut = {SINGLE: safetensors()[:-1]}
+    source, target = put(origin, f"{bucket_url}/cut/", cut), put(origin, f"{bucket_url}/m/", sharded(b"old"))
+    for is_copied in (True, False):
+        assert _copy.copy(origin, source, target, False) == [is_copied]
+        assert stored(origin, target) == sharded(b"old") | cut
+
+
+def test_whole_objects_replace_weights_of_another_size(origin, bucket_url):
+    model = {SINGLE: safetensors(), "pytorch_model.bin": pickled()}
+    source = put(origin, f"{bucket_url}/new/", model)
+    target = put(origin, f"{bucket_url}/m/", {name: content + b"more" for name, content in model.items()})
+    assert _copy.copy(origin, source, target, False) == [True, True]
+    assert stored(origin, target) == model
 
 
 def test_a_hollow_file_is_copied_where_it_replaces_no_weights(origin, bucket_url, tmp_path):

@@ -1,13 +1,16 @@
 """Recognizes files that have the name of weights but not their content, as an interrupted download or clone leaves them."""
 
 import contextlib
+import itertools
 import json
 import os
+import posixpath
 from typing import BinaryIO
 
 from .._client import Client
 from .._object_info import is_url
 from .._publish.target import Target
+from .._threads import in_parallel
 from .._weight_names import MAX_HEADER_BYTES, formats, whole_name
 from .source import File, read
 
@@ -18,26 +21,54 @@ _ZIP_START = b"PK\3\4"
 _LENGTH_BYTES = 8
 
 
-def is_hollow(client: Client, file: File) -> bool:
-    """Whether it is empty, a pointer of Git LFS, or a local file that ends early. Objects and the Hub's files are stored as a whole."""
-    name = str(file.name)
-    if not name.endswith((".safetensors", ".bin")) or not formats(whole_name(name) or name):
-        return False
-    with contextlib.suppress(OSError, ValueError, LookupError, TypeError):
-        if file.size == 0 or _is_pointer(client, file):
-            return True
+def find_hollow(target: Target, files: list[File]) -> list[File]:
+    """The weights that are empty, pointers of Git LFS, or cut off."""
+    weights = [file for file in files if _is_weights(str(file.name))]
+    endangered = _folders_with_other_weights(target, [file for file in weights if is_url(file.source)])
+
+    def is_hollow(file: File) -> bool:
+        # To read an object's header may make a linked bucket fetch it. The Hub's files are stored as a whole.
         is_local = file.hub is None and not is_url(file.source)
-        return is_local and _is_cut_off(file.source, file.size)
-    return False
+        return _is_hollow(target.client, file, reads_header=is_local or posixpath.dirname(str(file.name)) in endangered)
+
+    return list(itertools.compress(weights, in_parallel(is_hollow, weights)))
 
 
 def would_replace_weights(target: Target, hollow: File) -> bool:
     """Whether the target has real weights under the name of this file. False if that cannot be found out."""
+    name = str(hollow.name)
+    size = _size_at(target, name)
+    # The copy of this very file has its size.
+    if size is None or size == hollow.size:
+        return False
+    return not _is_hollow(target.client, File(target.place(name), size, name), reads_header=True)
+
+
+def _is_weights(name: str) -> bool:
+    return name.endswith((".safetensors", ".bin")) and formats(whole_name(name) or name) is not None
+
+
+def _folders_with_other_weights(target: Target, weights: list[File]) -> set[str]:
+    """Where the target has weights of the same models with another name or size. Only there can a file that is cut off cost any."""
+    if not weights:
+        return set()
+    sizes = {str(file.name): file.size for file in weights}
+    models = {whole_name(name) or name for name in sizes}
+    present = list(filter(_is_weights, target.observe(models).names))
+    are_other = in_parallel(lambda name: name not in sizes or _size_at(target, name) != sizes[name], present)
+    return set(map(posixpath.dirname, itertools.compress(present, are_other)))
+
+
+def _size_at(target: Target, name: str) -> int | None:
     with contextlib.suppress(OSError, ValueError):
-        place = target.place(str(hollow.name))
-        size = target.client.stat(place).size if target.is_bucket else os.path.getsize(place)
-        # An object does not show that it is cut off, but the copy of this very file has its size.
-        return size != hollow.size and not is_hollow(target.client, File(place, size, hollow.name))
+        place = target.place(name)
+        return target.client.stat(place).size if target.is_bucket else os.path.getsize(place)
+    return None
+
+
+def _is_hollow(client: Client, file: File, reads_header: bool) -> bool:
+    with contextlib.suppress(OSError, ValueError, LookupError, TypeError):
+        return file.size == 0 or _is_pointer(client, file) or reads_header and _is_cut_off(client, file)
     return False
 
 
@@ -45,17 +76,18 @@ def _is_pointer(client: Client, file: File) -> bool:
     return file.size in _POINTER_SIZES and read(client, file).startswith(_POINTER)
 
 
-def _is_cut_off(path: str, size: int) -> bool:
-    # Too short to show its format, and for weights in any.
-    if size <= _LENGTH_BYTES:
-        return True
-    with open(path, "rb") as file:
-        start = file.read(_LENGTH_BYTES + 1)
-        if start.startswith(_ZIP_START) and path.endswith(".bin"):
+def _is_cut_off(client: Client, file: File) -> bool:
+    is_object = is_url(file.source)
+    # Too short to show its format. Only a local file can be the start of a write that was interrupted.
+    if file.size <= _LENGTH_BYTES:
+        return not is_object
+    with client.open(file.source) if is_object else open(file.source, "rb") as opened:
+        start = opened.read(_LENGTH_BYTES + 1)
+        if start.startswith(_ZIP_START) and file.source.endswith(".bin"):
             import zipfile
 
-            return not zipfile.is_zipfile(file)
-        return _is_cut_off_safetensors(file, start, size)
+            return not zipfile.is_zipfile(opened)
+        return _is_cut_off_safetensors(opened, start, file.size)
 
 
 def _is_cut_off_safetensors(file: BinaryIO, start: bytes, size: int) -> bool:

@@ -13,7 +13,7 @@ from .._publish.one_model import find_stale
 from .._publish.target import Target
 from .._threads import in_parallel
 from .._weight_names import BOUND_INDEX, INDEX, is_model_file, saved_models, whole_name
-from .hollow import is_hollow, would_replace_weights
+from .hollow import find_hollow, would_replace_weights
 from .source import File, read, say
 
 
@@ -58,7 +58,7 @@ def folder_of(file: File) -> str:
 def select(target: Target, found: list[File], is_wanted: Callable[[str], bool]) -> Selection:
     client = target.client
     wanted = [file for file in found if is_wanted(str(file.name))]
-    hollow = _find_hollow(client, wanted)
+    hollow = _find_hollow(target, wanted)
     survey = _Survey(
         defects=_find_defects(client, _model_files_beside(wanted, found)),
         hollow_folders=set(map(folder_of, hollow)),
@@ -180,8 +180,8 @@ def _find_defects(client: Client, files: Mapping[str, File]) -> _Defects:
     return _Defects(incomplete, leftovers, unfinished_folders, shards, unread)
 
 
-def _find_hollow(client: Client, files: list[File]) -> list[File]:
-    hollow = [file for file in files if is_model_file(str(file.name)) and is_hollow(client, file)]
+def _find_hollow(target: Target, files: list[File]) -> list[File]:
+    hollow = find_hollow(target, [file for file in files if is_model_file(str(file.name))])
     for file in hollow:
         say(f"{file.source} is empty, cut off or a pointer of Git LFS, so the weights of its folder supersede nothing")
     return hollow
