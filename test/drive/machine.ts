@@ -43,10 +43,12 @@ export function initialFileSystem(program: string, folder: string): string {
 
 /** Copies what the dynamic linker loads for a program (or for a library) into a machine's file system. */
 export function copyLibraries(program: string, root: string): void {
-  for (const [library] of run('ldd', program).matchAll(/\/\S+/g)) {
-    const target = path.join(root, library);
+  const libraries = run('ldd', program).match(/\/\S+/g) ?? [];
+  // Without its cache, the linker finds no library outside of its default folders, such as those of a newer GCC.
+  for (const file of [...libraries, '/etc/ld.so.cache']) {
+    const target = path.join(root, file);
     mkdirSync(path.dirname(target), { recursive: true });
-    copyFileSync(library, target);
+    copyFileSync(file, target);
     chmodSync(target, 0o755);
   }
 }
