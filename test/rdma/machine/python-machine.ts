@@ -8,7 +8,7 @@ import { bootRdmaMachine, type RdmaMachine, SHELL } from './machine.ts';
 import { twoNodes } from './two-nodes.ts';
 
 const TESTS = path.join(import.meta.dirname, '../../../native/python/tests');
-const BOTOCORE = ['botocore', 'dateutil', 'jmespath', 'urllib3', 'six.py'];
+const BOTOCORE = ['botocore', 'dateutil', 'jmespath', 'urllib3'];
 const PYTEST = ['pytest', '_pytest', 'pluggy', 'iniconfig', 'packaging', 'pygments', 'py.py'];
 
 const sysconfig = (name: string): string => run(packagePython, '-c', `import sysconfig; print(sysconfig.get_path('${name}'))`).trim();
