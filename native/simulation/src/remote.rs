@@ -69,6 +69,8 @@ pub enum Fate {
     Lost,
     /// The body ends halfway. That of an upload is stored so, under an ETag that is no MD5.
     Cut,
+    /// The same for an upload that takes this long.
+    SlowCut(Duration),
     /// The body has a wrong bit. That of an upload is stored so, under its own ETag.
     Flipped,
     /// An upload gets an ETag that only looks like an MD5.

@@ -74,7 +74,7 @@ impl Client {
 impl Exchange<'_> {
     /// Like S3, the remote checks the expiry only when a request begins, so a body may take any time.
     async fn receive(&self, payload: Payload<'_>, headers: &[(String, String)]) -> Result<StoredObject, RemoteError> {
-        if let Fate::SlowBody(delay) = self.fate {
+        if let Fate::SlowBody(delay) | Fate::SlowCut(delay) = self.fate {
             self.client.runtime.sleep(delay).await;
         }
         let mut bytes = Vec::with_capacity(payload.length as usize);
@@ -92,10 +92,11 @@ impl Exchange<'_> {
             object.damage(0);
             object = StoredObject::new(object.bytes, object.headers);
         }
-        if self.fate == Fate::Cut {
+        let is_cut = matches!(self.fate, Fate::Cut | Fate::SlowCut(_));
+        if is_cut {
             object.bytes.truncate(object.bytes.len() / 2);
         }
-        if matches!(self.fate, Fate::Encrypted | Fate::Cut) {
+        if is_cut || self.fate == Fate::Encrypted {
             object.etag = hex(&md5::digest(&payload.md5));
         }
         Ok(object)

@@ -1,4 +1,4 @@
-//! A node that does not know the cluster version, or the time, loses no delete and reorders no request.
+//! A node that does not know the cluster version or the time, or that its leader has lost, loses no write and reorders no request.
 
 use super::scene::{BUCKET, NODES, Scene, rare_healing, seconds};
 use openlake_drive::Request;
@@ -8,6 +8,8 @@ use openlake_simulation::interceptor::Action;
 use openlake_simulation::linked::client::settings;
 use openlake_simulation::remote::{Fate, Operation, TIMEOUT};
 use openlake_simulation::shape::Shape;
+use std::cell::Cell;
+use std::rc::Rc;
 use std::time::Duration;
 
 const DOUBT: Duration = TIMEOUT.saturating_mul(2);
@@ -187,5 +189,31 @@ fn a_key_that_waits_for_a_doubt_is_not_stuck() {
     scene.start_all();
     scene.await_status("the waiting key", |status| status.stuck_count > 0);
     assert_eq!(scene.status().state, LinkState::Syncing);
+    scene.flush_and_compare();
+}
+
+#[test]
+fn an_upload_is_repeated_if_a_lost_worker_has_replaced_it_with_a_cut_one() {
+    let mut scene = Scene::linked(Mode::Backup, &[]);
+    let (leader, slow_worker) = (scene.leader(), Rc::new(Cell::new(None)));
+    let chosen = slow_worker.clone();
+    scene.remote.set_rule(move |request| {
+        if request.operation != Operation::Put || chosen.get().is_some() {
+            return Fate::Answered;
+        }
+        if request.node as usize == leader {
+            return Fate::Refused(Fault::Throttled);
+        }
+        chosen.set(Some(request.node as usize));
+        Fate::SlowCut(3 * TIMEOUT)
+    });
+    scene.put("key", 1, 100);
+    scene.await_that("the slow upload", |_| slow_worker.get().is_some());
+    let worker = slow_worker.get().expect("a worker");
+    scene.cluster.set_connected(worker, leader, false);
+    scene.await_that("another upload", |scene| scene.remote.objects().contains_key("b/key"));
+    scene.cluster.set_connected(worker, leader, true);
+    scene.await_that("the cut upload", |scene| scene.remote.objects()["b/key"].bytes.len() < 100);
+    scene.cluster.run_for(seconds(1));
     scene.flush_and_compare();
 }
