@@ -4,6 +4,7 @@ use crate::link::coordination::context::Link;
 use crate::link::coordination::node::Count;
 use crate::link::decision::compare::{Comparison, Ours};
 use crate::link::record::failure::{Cause, Failure};
+use bytes::Bytes;
 use openlake_checksum::hex;
 use openlake_checksum::md5::Md5;
 use openlake_drive::Head;
@@ -41,13 +42,31 @@ pub(crate) fn check_parts(receipts: &[Receipt<'_>]) -> Result<(), Failure> {
     }
 }
 
-/// Unless an MD5 vouches for the whole object, asks for its size, and downloads the bytes of a receipt that contradicts them.
+/// After a failure the version is pending, even if another node has uploaded it meanwhile: this upload may have replaced that one
+/// (linked-buckets.md, "Late requests").
 pub(crate) async fn check_stored(
     link: &Link,
-    (key, head): (&[u8], &Head),
+    (key, head): (&Bytes, &Head),
     etag: &str,
     receipt: Option<&Receipt<'_>>,
 ) -> Result<(), Failure> {
+    let checked = compare_stored(link, (key, head), etag, receipt).await;
+    if checked.is_err() {
+        // The check's failure is the one to report. If this fails too, the next verification finds the damage.
+        let _ = Box::pin(undo_clean_mark(link, key, head)).await;
+    }
+    checked
+}
+
+async fn undo_clean_mark(link: &Link, key: &Bytes, sent: &Head) -> Result<(), Failure> {
+    match link.current(key).await? {
+        Some(current) if !link.is_pending(&current) => link.upload_again(key, sent).await,
+        _ => Ok(()),
+    }
+}
+
+/// Unless an MD5 vouches for the whole object, asks for its size, and downloads the bytes of a receipt that contradicts them.
+async fn compare_stored(link: &Link, (key, head): (&[u8], &Head), etag: &str, receipt: Option<&Receipt<'_>>) -> Result<(), Failure> {
     let (name, size) = (link.settings.remote_key(key)?, head.size);
     if receipt.is_some_and(|receipt| receipt.agrees() && receipt.range == (0..size)) {
         return Ok(());

@@ -120,23 +120,10 @@ impl Link {
             sent => sent?,
         };
         let (range, md5, etag) = (0..head.size, &*md5, &*etag);
-        if let Err(failure) = Box::pin(check_stored(self, (key, &head), etag, Some(&Receipt { range, md5, etag }))).await {
-            // The check's failure is the one to report. If this fails too, the next verification finds the damage.
-            let _ = Box::pin(self.undo_clean_mark(key, &head)).await;
-            return Err(failure);
-        }
+        Box::pin(check_stored(self, (key, &head), etag, Some(&Receipt { range, md5, etag }))).await?;
         self.counters.add(Count::UploadedObjects, 1);
         self.mark_clean(key, &head, etag, Some(md5)).await?;
         Ok(Outcome::Done)
-    }
-
-    /// The leader may have given up on this worker, and another one marked the version clean. An upload that fails its check may have
-    /// replaced that one's (linked-buckets.md, "Late requests").
-    async fn undo_clean_mark(&self, key: &Bytes, sent: &Head) -> Result<(), Failure> {
-        match self.current(key).await? {
-            Some(current) if !self.is_pending(&current) => self.upload_again(key, sent).await,
-            _ => Ok(()),
-        }
     }
 
     /// `range`: the part's bytes, unless they are the usual ones.
