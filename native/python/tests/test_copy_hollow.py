@@ -4,6 +4,7 @@ import pytest
 from test_copy import contents
 from test_copy_losses import codes, pickled, put, safetensors
 from test_copy_options import SINGLE, sharded, stored
+from test_faults import once
 
 from openlake import _copy
 
@@ -59,6 +60,18 @@ def test_a_truncated_object_supersedes_nothing_even_if_it_is_there_already(origi
     for is_copied in (True, False):
         assert _copy.copy(origin, source, target, False) == [is_copied]
         assert stored(origin, target) == sharded(b"old") | cut
+
+
+def test_an_object_whose_header_cannot_be_read_does_not_replace_weights(origin, proxy, proxied, bucket_url, tmp_path):
+    source = put(origin, f"{bucket_url}/cut/", {SINGLE: safetensors()[:-1]})
+
+    def refuse(exchange):
+        exchange.status, exchange.reply = 403, b"<Error><Code>AccessDenied</Code></Error>"
+
+    proxy.before = once(lambda exchange: exchange.method == "GET" and SINGLE in exchange.path, refuse)
+    outcomes = _copy.copy(proxied, source, write(tmp_path, MODEL), False)
+    assert contents(tmp_path) == MODEL
+    assert codes(outcomes) == ["AccessDenied"]
 
 
 def test_whole_objects_replace_weights_of_another_size(origin, bucket_url):

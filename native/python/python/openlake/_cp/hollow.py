@@ -5,7 +5,7 @@ import itertools
 import json
 import os
 import posixpath
-from typing import BinaryIO
+from typing import BinaryIO, NamedTuple
 
 from .._client import Client
 from .._object_info import is_url
@@ -21,27 +21,41 @@ _ZIP_START = b"PK\3\4"
 _LENGTH_BYTES = 8
 
 
-def find_hollow(target: Target, files: list[File]) -> list[File]:
-    """The weights that are empty, pointers of Git LFS, or cut off."""
+class Examined(NamedTuple):
+    # The weights that are empty, pointers of Git LFS, or cut off.
+    hollow: list[File]
+    # By name: those that could not be read, and so may be hollow too.
+    unread: dict[str, OSError]
+
+
+def examine_weights(target: Target, files: list[File]) -> Examined:
     weights = [file for file in files if _is_weights(str(file.name))]
     endangered = _folders_with_other_weights(target, [file for file in weights if is_url(file.source)])
+    unread: dict[str, OSError] = {}
 
     def is_hollow(file: File) -> bool:
         # To read an object's header may make a linked bucket fetch it. The Hub's files are stored as a whole.
         is_local = file.hub is None and not is_url(file.source)
-        return _is_hollow(target.client, file, reads_header=is_local or posixpath.dirname(str(file.name)) in endangered)
+        try:
+            return _is_hollow(target.client, file, reads_header=is_local or posixpath.dirname(str(file.name)) in endangered)
+        except OSError as error:
+            unread[str(file.name)] = error
+            return False
 
-    return list(itertools.compress(weights, in_parallel(is_hollow, weights)))
+    hollow = list(itertools.compress(weights, in_parallel(is_hollow, weights)))
+    return Examined(hollow, unread)
 
 
 def would_replace_weights(target: Target, hollow: File) -> bool:
-    """Whether the target has real weights under the name of this file. False if that cannot be found out."""
+    """Whether the target has a file of this name that is not known to be hollow."""
     name = str(hollow.name)
     size = _size_at(target, name)
     # The copy of this very file has its size.
     if size is None or size == hollow.size:
         return False
-    return not _is_hollow(target.client, File(target.place(name), size, name), reads_header=True)
+    with contextlib.suppress(OSError):
+        return not _is_hollow(target.client, File(target.place(name), size, name), reads_header=True)
+    return True
 
 
 def _is_weights(name: str) -> bool:
@@ -67,7 +81,8 @@ def _size_at(target: Target, name: str) -> int | None:
 
 
 def _is_hollow(client: Client, file: File, reads_header: bool) -> bool:
-    with contextlib.suppress(OSError, ValueError, LookupError, TypeError):
+    # A header that cannot be parsed belongs to another format.
+    with contextlib.suppress(ValueError, LookupError, TypeError):
         return file.size == 0 or _is_pointer(client, file) or reads_header and _is_cut_off(client, file)
     return False
 
@@ -78,7 +93,7 @@ def _is_pointer(client: Client, file: File) -> bool:
 
 def _is_cut_off(client: Client, file: File) -> bool:
     is_object = is_url(file.source)
-    # Too short to show its format. Only a local file can be the start of a write that was interrupted.
+    # Too short to show its format. Released versions let such objects supersede weights, and programs use them as placeholders.
     if file.size <= _LENGTH_BYTES:
         return not is_object
     with client.open(file.source) if is_object else open(file.source, "rb") as opened:

@@ -13,7 +13,7 @@ from .._publish.one_model import find_stale
 from .._publish.target import Target
 from .._threads import in_parallel
 from .._weight_names import BOUND_INDEX, INDEX, is_model_file, saved_models, whole_name
-from .hollow import find_hollow, would_replace_weights
+from .hollow import examine_weights, would_replace_weights
 from .source import File, read, say
 
 
@@ -22,7 +22,7 @@ class Selection(NamedTuple):
     # The names of those that may supersede weights.
     weights: set[str]
     refused: list[tuple[File, Exception]]
-    # These indexes supersede nothing, so they fail even if a second read would succeed: the older weights would hide them.
+    # These fail even if a second read would succeed. An index supersedes nothing, so the older weights would hide it. Weights may be hollow.
     unread: dict[str, OSError]
     # The files that each index names.
     indexes: dict[str, set[str]]
@@ -58,7 +58,9 @@ def folder_of(file: File) -> str:
 def select(target: Target, found: list[File], is_wanted: Callable[[str], bool]) -> Selection:
     client = target.client
     wanted = [file for file in found if is_wanted(str(file.name))]
-    hollow = _find_hollow(target, wanted)
+    hollow, unread_weights = examine_weights(target, [file for file in wanted if is_model_file(str(file.name))])
+    for file in hollow:
+        say(f"{file.source} is empty, cut off or a pointer of Git LFS, so the weights of its folder supersede nothing")
     survey = _Survey(
         defects=_find_defects(client, _model_files_beside(wanted, found)),
         hollow_folders=set(map(folder_of, hollow)),
@@ -69,7 +71,8 @@ def select(target: Target, found: list[File], is_wanted: Callable[[str], bool]) 
     if skipped := ", ".join(file.source for file in wanted if file.name in stale):
         say(f"skipped these, which are no part of the model in their folder. To get one, copy it as a single file: {skipped}")
 
-    selection = Selection(files=[], weights=set(), refused=[], unread=survey.defects.unread, indexes=survey.defects.shards)
+    unread = survey.defects.unread | unread_weights
+    selection = Selection(files=[], weights=set(), refused=[], unread=unread, indexes=survey.defects.shards)
     for file in wanted:
         if file.name not in stale:
             _admit(selection, file, survey, target)
@@ -178,13 +181,6 @@ def _find_defects(client: Client, files: Mapping[str, File]) -> _Defects:
     leftovers = {name for name in invalid if whole_name(name) in whole_models}
     unfinished_folders = set(map(posixpath.dirname, invalid - leftovers))
     return _Defects(incomplete, leftovers, unfinished_folders, shards, unread)
-
-
-def _find_hollow(target: Target, files: list[File]) -> list[File]:
-    hollow = find_hollow(target, [file for file in files if is_model_file(str(file.name))])
-    for file in hollow:
-        say(f"{file.source} is empty, cut off or a pointer of Git LFS, so the weights of its folder supersede nothing")
-    return hollow
 
 
 def _find_stale(client: Client, found: list[File], survey: _Survey) -> set[str]:
