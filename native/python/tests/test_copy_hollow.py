@@ -68,7 +68,7 @@ def test_an_object_whose_header_cannot_be_read_does_not_replace_weights(origin, 
     def refuse(exchange):
         exchange.status, exchange.reply = 403, b"<Error><Code>AccessDenied</Code></Error>"
 
-    proxy.before = once(lambda exchange: exchange.method == "GET" and SINGLE in exchange.path, refuse)
+    proxy.before = once(lambda exchange: exchange.method == "HEAD" and SINGLE in exchange.path, refuse)
     outcomes = _copy.copy(proxied, source, write(tmp_path, MODEL), False)
     assert contents(tmp_path) == MODEL
     assert codes(outcomes) == ["AccessDenied"]

@@ -22,7 +22,7 @@ class Selection(NamedTuple):
     # The names of those that may supersede weights.
     weights: set[str]
     refused: list[tuple[File, Exception]]
-    # These fail even if a second read would succeed. An index supersedes nothing, so the older weights would hide it. Weights may be hollow.
+    # These fail even if a second read would succeed: weights may be hollow, and older weights would hide an index that superseded nothing.
     unread: dict[str, OSError]
     # The files that each index names.
     indexes: dict[str, set[str]]
