@@ -8,6 +8,7 @@ import { parse } from 'yaml';
 import { version } from '../architecture/version-files.ts';
 import { inlineCommand } from '../cluster/users-page.ts';
 import { temporaryFolder } from '../node/engine/node-process.ts';
+import { buildah } from '../provision/base-images.mjs';
 import { PREVIOUS_RELEASE } from '../provision/previous-release.mjs';
 import { waitForValue, waitUntil } from '../support/wait.ts';
 import { createLoadBucket, goOn, loadNode, type NodeLoad, onOneConnection } from '../upgrade/balanced-load.ts';
@@ -30,10 +31,23 @@ async function run({ shell }: RealNodes, ...lines: readonly string[]): Promise<v
   assert.equal(code, 0, `${stdout}\n${stderr}`);
 }
 
+/** The present images preload a file through NODE_OPTIONS, which the previous release does not have. */
+function withoutPreload(image: string): string {
+  const container = buildah('from', '--quiet', image);
+  try {
+    buildah('config', '--env', 'NODE_OPTIONS=', container);
+    buildah('commit', '--quiet', container, image);
+    return image;
+  } finally {
+    buildah('rm', container);
+  }
+}
+
 async function pushImages(nodes: RealNodes): Promise<void> {
   using folder = temporaryFolder();
   for (const name of ['node', 'operator'] as const) {
-    await run(nodes, `skopeo copy --quiet '${writePreviousImage(name, folder.path)}' docker://${IMAGES}/${name}:${previousVersion}`);
+    const image = withoutPreload(writePreviousImage(name, folder.path));
+    await run(nodes, `skopeo copy --quiet '${image}' docker://${IMAGES}/${name}:${previousVersion}`);
   }
   await run(nodes, inlineCommand('sh push.sh', `docs/${PAGE}`).replace('REGISTRY', IMAGES));
 }
