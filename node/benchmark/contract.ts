@@ -12,6 +12,7 @@
  * Every POST may be repeated, and renews the run's lease.
  */
 import { Type } from 'typebox';
+import type { SlowMember } from '../text/slow-member.ts';
 
 export const BENCH_ROUTE = '/bench';
 /** Both sides must have the same. So an addition is an optional field instead, or one of `ADDED_WORKLOADS`. */
@@ -160,11 +161,19 @@ export type DriveUsage = {
   readonly cacheMisses: number;
 };
 
+export type CoreUsage = {
+  readonly cpuSeconds: number;
+  /** For how long its thread was runnable without a CPU. Absent on nodes before 0.6.0. */
+  readonly cpuWaitSeconds?: number;
+  /** The indexes of the drives that it owns. */
+  readonly drives: readonly number[];
+};
+
 export type ThreadUsage = {
   /** Of the JavaScript thread. */
   readonly controlCpuSeconds: number;
-  /** The data plane threads in order, each with the indexes of the drives that it owns. */
-  readonly cores: readonly { readonly cpuSeconds: number; readonly drives: readonly number[] }[];
+  /** The data plane threads in order. */
+  readonly cores: readonly CoreUsage[];
 };
 
 /** What a storage node and its machine used in the measured time. */
@@ -181,6 +190,8 @@ export type Usage = {
   readonly drives: readonly DriveUsage[];
   /** The mean round trip of its requests to each peer. */
   readonly peers: readonly { readonly id: number; readonly roundTripUs: number }[];
+  /** Those that requests avoided at the end. Absent on nodes before 0.6.0. */
+  readonly slowMembers?: readonly SlowMember[];
 };
 
 export type StepResult = { readonly load: LoadFigures; readonly usage: Usage };

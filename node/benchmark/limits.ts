@@ -37,11 +37,12 @@ export type Limit = {
 
 export type Platform = 'kubernetes' | 'hosts';
 
-/** `ranking` is that of the whole run. */
+/** `ranking` and `starved` are those of the whole run. */
 export type Context = {
   readonly platform: Platform;
   readonly plan: Pick<Plan, 'shortOfMemory'>;
   readonly ranking: Ranking;
+  readonly starved: readonly Ranked[];
   readonly rowRankings: readonly Ranking[];
   /** That of the measurement alone. */
   readonly ownRanking: Ranking;
@@ -105,14 +106,22 @@ function slowPart(kind: keyof Ranking, part: Ranked | undefined): Limit | undefi
   );
 }
 
-/** A slow drive makes its node look slow, and a node without CPU time its drives. Only such a node is also slow while its drive is not. */
-const slowNodeOrDrive: Rule = (_, context) => {
-  const [node, drive] = [outlier('nodes', context), outlier('drives', context)];
-  if (drive === undefined || (node !== undefined && !drive.nodes.includes(node.name))) return slowPart('nodes', node);
-  const owner = context.rowRankings
+/** The node of a drive, if it was slow in a row in which that drive was not. */
+function slowWithoutDrive(drive: Ranked, { rowRankings }: Context): Ranked | undefined {
+  return rowRankings
     .filter(({ drives }) => !drives.some(({ name, isOutlier }) => name === drive.name && isOutlier))
     .flatMap(({ nodes }) => nodes)
     .find(({ name, slowdown }) => drive.nodes.includes(name) && slowdown >= UNEXPLAINED_SLOWDOWN);
+}
+
+/**
+ * A slow drive makes its node look slow, and a node without CPU time its drives. The scheduler's statistics tell them apart. The other rows
+ * cannot always, since background writes keep a drive in all of them, but only they show a paused process or a slow CPU.
+ */
+const slowNodeOrDrive: Rule = (_, context) => {
+  const [node, drive] = [outlier('nodes', context), outlier('drives', context)];
+  if (drive === undefined || (node !== undefined && !drive.nodes.includes(node.name))) return slowPart('nodes', node);
+  const owner = context.starved.find(({ name }) => drive.nodes.includes(name)) ?? slowWithoutDrive(drive, context);
   return owner === undefined ? slowPart('drives', drive) : slowPart('nodes', node ?? owner);
 };
 

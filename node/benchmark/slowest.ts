@@ -10,6 +10,10 @@ import { highest, isSmall, type Measurement, nodeRates, sumOf } from './measurem
 const OUTLIER_SLOWDOWN = 2;
 /** Round trips vary more, and there are many more links of which one can be unlucky. */
 const LINK_OUTLIER_SLOWDOWN = 4;
+/** A thread that often sleeps waits longer for each second of work, also on an equal machine. */
+const STARVED_SLOWDOWN = 4;
+/** The unit in which Linux counts a thread's CPU time. */
+const CPU_TICK_SECONDS = 0.01;
 /** The mean of fewer operations says little about a drive. */
 const MIN_OPERATIONS = 10;
 
@@ -93,26 +97,44 @@ function driveTimes({ nodes }: Measurement): Timed[] {
   );
 }
 
+/** How long the cores that own a node's drives took for a second of CPU time, with their waits for a CPU. */
+function schedulingTimes({ nodes }: Measurement): Timed[] {
+  return nodes.flatMap(({ profile, usage }) => {
+    const cores = (usage.threads?.cores ?? []).filter(({ drives, cpuWaitSeconds }) => drives.length > 0 && cpuWaitSeconds !== undefined);
+    if (cores.length === 0) return [];
+    const runningSeconds = sumOf(cores, ({ cpuSeconds }) => Math.max(CPU_TICK_SECONDS, cpuSeconds));
+    const waitingSeconds = sumOf(cores, ({ cpuWaitSeconds = 0 }) => cpuWaitSeconds);
+    return [{ name: profile.name, nodes: [profile.name], value: (runningSeconds + waitingSeconds) / runningSeconds }];
+  });
+}
+
 const rank = (parts: readonly Timed[], outlierSlowdown: number): Ranked[] =>
   parts
     .toSorted((left, right) => right.value - left.value)
     .map(({ name, nodes, value }) => ({ name, nodes, slowdown: value, isOutlier: value >= outlierSlowdown }));
 
+function slowdowns(measurements: readonly Measurement[], timesOf: (measurement: Measurement) => readonly Timed[]): Timed[] {
+  const all = measurements.flatMap((measurement) => ratios(timesOf(measurement)));
+  return [...Map.groupBy(all, ({ name }) => name)].map(([name, own]) => ({
+    name,
+    nodes: own[0]?.nodes ?? [],
+    value: Math.exp(sumOf(own, ({ value }) => Math.log(value)) / own.length),
+  }));
+}
+
 export function rankParts(measurements: readonly Measurement[]): Ranking {
-  const slowdowns = (timesOf: (measurement: Measurement) => readonly Timed[]): Timed[] => {
-    const all = measurements.flatMap((measurement) => ratios(timesOf(measurement)));
-    return [...Map.groupBy(all, ({ name }) => name)].map(([name, own]) => ({
-      name,
-      nodes: own[0]?.nodes ?? [],
-      value: Math.exp(sumOf(own, ({ value }) => Math.log(value)) / own.length),
-    }));
-  };
   // A node is as slow as the worst of its three times shows.
-  const byNode = Map.groupBy([ownLoadTimes, servingTimes, answerTimes].flatMap(slowdowns), ({ name }) => name);
+  const nodeSlowdowns = [ownLoadTimes, servingTimes, answerTimes].flatMap((timesOf) => slowdowns(measurements, timesOf));
+  const byNode = Map.groupBy(nodeSlowdowns, ({ name }) => name);
   const nodes = [...byNode.values()].flatMap((own) => highest(own, ({ value }) => value) ?? []);
   return {
     nodes: rank(nodes, OUTLIER_SLOWDOWN),
-    drives: rank(slowdowns(driveTimes), OUTLIER_SLOWDOWN),
-    links: rank(slowdowns(roundTrips), LINK_OUTLIER_SLOWDOWN),
+    drives: rank(slowdowns(measurements, driveTimes), OUTLIER_SLOWDOWN),
+    links: rank(slowdowns(measurements, roundTrips), LINK_OUTLIER_SLOWDOWN),
   };
+}
+
+/** The nodes that waited far longer for CPUs than the others. These waits count into the times of their drives. */
+export function starvedNodes(measurements: readonly Measurement[]): Ranked[] {
+  return rank(slowdowns(measurements, schedulingTimes), STARVED_SLOWDOWN).filter(({ isOutlier }) => isOutlier);
 }

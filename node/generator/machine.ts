@@ -33,7 +33,19 @@ export function nicOf(address: string): Profile['nic'] {
   return name !== undefined && isReal && megabits > 0 ? { name, bytesPerSecond: (megabits * 1e6) / 8 } : undefined;
 }
 
-export type Thread = { readonly id: number; readonly name: string; readonly cpuSeconds: number };
+export type Thread = {
+  readonly id: number;
+  readonly name: string;
+  readonly cpuSeconds: number;
+  /** For how long it was runnable without a CPU, whether other threads or the quota of any cgroup above it kept it waiting. */
+  readonly cpuWaitSeconds: number;
+};
+
+/** 0 if the kernel keeps no scheduler statistics. */
+function cpuWaitSecondsOf(threadId: number): number {
+  const [, waitNs = 0] = read(`/proc/self/task/${threadId}/schedstat`).split(' ');
+  return Number(waitNs) / 1e9;
+}
 
 /** The threads of this process, by ascending ID. */
 export function ownThreads(): Thread[] {
@@ -43,7 +55,8 @@ export function ownThreads(): Thread[] {
     .flatMap((id) => {
       // User and system time, in units of 10 ms. The thread may have ended meanwhile.
       const [, name, user, system] = /^\d+ \((.*)\)(?: \S+){11} (\d+) (\d+) /.exec(read(`/proc/self/task/${id}/stat`)) ?? [];
-      return name === undefined ? [] : [{ id, name, cpuSeconds: (Number(user) + Number(system)) / 100 }];
+      if (name === undefined) return [];
+      return [{ id, name, cpuSeconds: (Number(user) + Number(system)) / 100, cpuWaitSeconds: cpuWaitSecondsOf(id) }];
     });
 }
 

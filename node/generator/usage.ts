@@ -9,7 +9,7 @@ import { type MachineCounters, machineCounters, ownThreads, type Thread } from '
 /** Linux keeps this much of a thread's name. */
 const THREAD_NAME_BYTES = 15;
 
-export type Reading = Pick<EngineStatus, 'cores' | 'drives' | 'peers'> & {
+export type Reading = Pick<EngineStatus, 'cores' | 'drives' | 'peers' | 'slowMembers'> & {
   readonly cpuSeconds: number;
   readonly threads: readonly Thread[];
   readonly machine: MachineCounters;
@@ -18,8 +18,8 @@ export type Reading = Pick<EngineStatus, 'cores' | 'drives' | 'peers'> & {
 export async function takeReading(state: NodeState, nic: string | undefined): Promise<Reading> {
   const { user, system } = process.cpuUsage();
   const [threads, machine] = [ownThreads(), machineCounters(nic)];
-  const { cores, drives, peers } = await state.status();
-  return { cpuSeconds: (user + system) / 1e6, threads, machine, cores, drives, peers };
+  const { cores, drives, peers, slowMembers } = await state.status();
+  return { cpuSeconds: (user + system) / 1e6, threads, machine, cores, drives, peers, slowMembers };
 }
 
 /**
@@ -36,11 +36,13 @@ export function coreThreads(threads: readonly Thread[], cores: number): Thread[]
 function threadUsage(first: Reading, last: Reading): ThreadUsage | undefined {
   const [control, cores] = [last.threads.find(({ id }) => id === process.pid), coreThreads(last.threads, last.cores)];
   if (control === undefined || cores === undefined) return undefined;
-  const used = (thread: Thread): number => thread.cpuSeconds - (first.threads.find(({ id }) => id === thread.id)?.cpuSeconds ?? 0);
+  const grown = (thread: Thread, counter: 'cpuSeconds' | 'cpuWaitSeconds'): number =>
+    thread[counter] - (first.threads.find(({ id }) => id === thread.id)?.[counter] ?? 0);
   return {
-    controlCpuSeconds: used(control),
+    controlCpuSeconds: grown(control, 'cpuSeconds'),
     cores: cores.map((thread, core) => ({
-      cpuSeconds: used(thread),
+      cpuSeconds: grown(thread, 'cpuSeconds'),
+      cpuWaitSeconds: grown(thread, 'cpuWaitSeconds'),
       drives: last.drives.filter((drive) => drive.core === core).map(({ index }) => index),
     })),
   };
@@ -74,5 +76,6 @@ export function usageOf(first: Reading, later: readonly Reading[]): Usage {
       id,
       roundTripUs: sumOf(own, ({ roundTripUs }) => roundTripUs) / own.length,
     })),
+    slowMembers: last.slowMembers ?? [],
   };
 }

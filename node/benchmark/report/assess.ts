@@ -1,13 +1,15 @@
 /** Turns the measurements of a benchmark into its report, which is also its JSON. Pure. */
+import { mergeSlowMembers } from '../../layout/slow-members.ts';
 import { count } from '../../text/count.ts';
 import { firstFew } from '../../text/first-few.ts';
+import { causeOf, SLOW_REMEDIES, slowEvidence, slowPart } from '../../text/slow-member.ts';
 import type { Profile } from '../contract.ts';
 import { type Core, coresOf, describeCores, isSaturated, percent } from '../cores.ts';
 import { type Limit, limitOf, type Platform } from '../limits.ts';
 import { dataBytesOf, highest, isSmall, type Measurement, nodeRates, secondsOf, sumOf, type Totals, totalsOf } from '../measurement.ts';
 import type { Absent } from '../members.ts';
 import type { Plan, Skipped } from '../plan.ts';
-import { type Ranking, rankParts } from '../slowest.ts';
+import { type Ranking, rankParts, starvedNodes } from '../slowest.ts';
 import { bestWithinTarget } from '../sweep.ts';
 import { MAX_FALLBACK_SHARE, TITLES } from '../workloads.ts';
 
@@ -69,6 +71,16 @@ export function clusterWarnings({ profiles, absent }: Pick<Observed, 'profiles' 
   ];
 }
 
+/** A member that is avoided has too few operations to be ranked. */
+function slowMemberWarnings({ profiles, measurements }: Observed): string[] {
+  const nameOf = (id: number): string => profiles.find((profile) => profile.id === id)?.name ?? `node ${id}`;
+  const usages = measurements.flatMap(({ nodes }) => nodes.map(({ usage }) => usage));
+  return mergeSlowMembers(usages).map((slow) => {
+    const finding = `${nameOf(slow.node)}: requests avoided ${slowPart(slow)}, because ${slowEvidence(slow, nameOf)}.`;
+    return `${finding} To correct that, ${SLOW_REMEDIES[causeOf(slow)]}.`;
+  });
+}
+
 function measurementWarnings(measurement: Measurement): string[] {
   const { workload, transport, nodes } = measurement;
   const late = highest(nodes, ({ load }) => load.lateMs);
@@ -117,6 +129,7 @@ export function assess(observed: Observed): Report {
   // The set of the shared object has all of its load, which would make healthy drives and nodes look slow.
   const even = shown.filter(({ workload }) => workload !== 'shared');
   const ranking = rankParts(even);
+  const starved = starvedNodes(even);
   const ranked = shown.map((measurement) => [measurement, rankParts([measurement])] as const);
   const rowRankings = ranked.filter(([measurement]) => even.includes(measurement)).map(([, ownRanking]) => ownRanking);
   const sweep = small.map(totalsOf).toSorted((left, right) => left.concurrency - right.concurrency);
@@ -125,7 +138,7 @@ export function assess(observed: Observed): Report {
     return {
       ...totalsOf(measurement),
       dataBytes: dataBytesOf(measurement),
-      limit: limitOf(measurement, { platform, plan, ranking, rowRankings, ownRanking }),
+      limit: limitOf(measurement, { platform, plan, ranking, starved, rowRankings, ownRanking }),
       busiestCore: cores[0] ?? null,
       saturatedCores: cores.filter(isSaturated),
       nodes: measurement.nodes.map((node) => ({
@@ -154,6 +167,11 @@ export function assess(observed: Observed): Report {
     sweep,
     slowest: { nodes: ranking.nodes, drives: ranking.drives.slice(0, RANKED_PARTS), links: ranking.links.slice(0, RANKED_PARTS) },
     skipped: observed.skipped,
-    warnings: [...clusterWarnings(observed), ...shown.flatMap(measurementWarnings), ...coreWarnings(shown, rows)],
+    warnings: [
+      ...clusterWarnings(observed),
+      ...slowMemberWarnings(observed),
+      ...shown.flatMap(measurementWarnings),
+      ...coreWarnings(shown, rows),
+    ],
   };
 }

@@ -1,7 +1,7 @@
 /** The report of a benchmark: totals, the slowest parts, what limits each row, and its page. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LARGE_BYTES } from '../../../node/benchmark/contract.ts';
+import { LARGE_BYTES, type ThreadUsage } from '../../../node/benchmark/contract.ts';
 import type { Measurement } from '../../../node/benchmark/measurement.ts';
 import { reportPage } from '../../../node/benchmark/report/page.ts';
 import { reportText } from '../../../node/benchmark/report/text.ts';
@@ -222,4 +222,40 @@ test('a node that is also slow without its drive is the cause in all rows', () =
     rows.map(({ limit }) => `${limit.resource} ${limit.part}`),
     ['slow node n2', 'slow node n2'],
   );
+});
+
+const waiting = (cpuWaitSeconds: number | undefined): ThreadUsage => ({
+  controlCpuSeconds: 0,
+  cores: [{ cpuSeconds: 0.1, drives: [0], ...(cpuWaitSeconds !== undefined && { cpuWaitSeconds }) }],
+});
+
+const slowDriveWithWaits =
+  (ownWaitSeconds: number, othersWaitSeconds: number | undefined): Change =>
+  (id) =>
+    id === 2
+      ? { load: { requests: 4 }, usage: { drives: driveTaking(1.6), threads: waiting(ownWaitSeconds) } }
+      : { usage: { threads: waiting(othersWaitSeconds) } };
+
+for (const [limit, ownWaitSeconds, othersWaitSeconds] of [
+  ['slow node', 0.9, 0.1],
+  ['slow drive', 0, 0],
+  ['slow drive', 0.6, 0.5],
+  ['slow drive', 0.9, undefined],
+] as const) {
+  test(`a drive is slow in all rows, and its core waits ${ownWaitSeconds} s for a CPU and the others ${othersWaitSeconds}: ${limit}`, () => {
+    const change = slowDriveWithWaits(ownWaitSeconds, othersWaitSeconds);
+    const { rows } = reportOf(measurement(change, { workload: 'small' }), measurement(change));
+    assert.deepEqual(
+      rows.map((row) => row.limit.resource),
+      [limit, limit],
+    );
+  });
+}
+
+test('a drive that requests avoided is named once, although it is no outlier', () => {
+  const slowMembers = [{ node: 2, cause: 'Drive', drive: 0, probeMs: 240, usualMs: 3, witnesses: [0, 1], seconds: 5 }];
+  const avoided = measurement((id) => ({ usage: { slowMembers, ...(id === 2 && { drives: [] }) } }));
+  const { warnings } = reportOf(measurement(), avoided, avoided);
+  assert.equal(warnings.length, 1);
+  assert.match(warnings[0] ?? '', /^n2: requests avoided drive 0, because a probe took 240 ms .* by n0 and n1\. .*SMART/);
 });
