@@ -10,7 +10,8 @@ export const GATE_RECORD = 'test/release/gate-results.txt';
 /** Not SOURCES.md and helm/release/README.md, which are part of the images and the release folder. */
 const PAGE = /^(docs\/|(README|ARCHITECTURE|CHANGELOG|CONTRIBUTING|SECURITY|test\/model\/README)\.md$)/;
 const isTestFile = (path: string): boolean => path.endsWith('.test.ts');
-/** They are part of neither the wheel nor the images. */
+/** The tests of the crates and of the Python package. They are part of neither the wheel nor the images. */
+const NATIVE_TESTS = /^native\/[^/]+\/tests\//;
 export const PYTHON_TESTS = 'native/python/tests/';
 
 /** The pages and further test files that jobs read, as prefixes of job names and of paths. A test finds a page that is missing here. */
@@ -26,7 +27,7 @@ const READ_BY_JOBS: Readonly<Record<string, readonly string[]>> = {
   'test/release/folder.': ['README.md'],
 };
 
-const isCommonInput = (path: string): boolean => !PAGE.test(path) && !isTestFile(path) && !path.startsWith(PYTHON_TESTS);
+const isCommonInput = (path: string): boolean => !PAGE.test(path) && !isTestFile(path) && !NATIVE_TESTS.test(path);
 
 export function isInputOf(job: string, path: string): boolean {
   if (isCommonInput(path) || path === job) return true;

@@ -9,6 +9,8 @@ import type { Job } from './job.ts';
 const testCode = new Set(sourceFiles(/^test\/.*\.(ts|mjs)$/));
 const pages = sourceFiles(/^docs\/.*\.md$/);
 
+const isInGate = ({ suite }: Job): boolean => suite === 'release-gate';
+
 function loadedBy({ command }: Job): readonly string[] {
   const loaded = new Set(command.filter((word) => testCode.has(word)));
   for (const path of loaded) {
@@ -27,7 +29,7 @@ const pythonTestsNamedIn = (text: string): readonly string[] => (text.includes('
 
 test('each job of the release gate depends on its test files, and on the pages and Python tests that they name', () => {
   const read = allJobs()
-    .filter(({ suite }) => suite === 'release-gate')
+    .filter(isInGate)
     .flatMap((job) => {
       const loaded = loadedBy(job);
       const pythonTests = [...job.command, ...loaded.map(readSource)].flatMap(pythonTestsNamedIn);
@@ -37,4 +39,15 @@ test('each job of the release gate depends on its test files, and on the pages a
   assert.ok(read.some(({ path }) => path.startsWith(PYTHON_TESTS)));
   const missing = read.filter(({ job, path }) => !isInputOf(job, path));
   assert.deepEqual(missing, [], 'add them to helm/release/gate-inputs.ts');
+});
+
+test('the release gate runs no Rust test, because its record ignores their files', () => {
+  const rustTests = allJobs().filter(({ stage }) => stage === 'rust');
+  assert.notEqual(rustTests.length, 0);
+  assert.deepEqual(rustTests.filter(isInGate), []);
+  const loaded = allJobs().filter(isInGate).flatMap(loadedBy);
+  assert.deepEqual(
+    loaded.filter((path) => path !== 'test/provision/rust-tests.mjs' && readSource(path).includes('rustTestExecutable')),
+    [],
+  );
 });

@@ -200,13 +200,14 @@ test('a result holds until a file changes that its job reads', () => {
   };
   for (const path of [drive, start]) commitFile(path);
   for (const path of ['README.md', 'CHANGELOG.md', 'docs/concepts/space.md']) assert.deepEqual(openAfter(path), [], path);
-  assert.deepEqual(openAfter('native/python/tests/proxy.py'), []);
+  for (const path of ['native/python/tests/proxy.py', 'native/http/tests/server/world.rs']) assert.deepEqual(openAfter(path), [], path);
   assert.match(describeGate(folder, 'HEAD'), /^the release gate passed/);
   assert.deepEqual(openAfter('docs/start.md'), [start]);
   assert.match(describeGate(folder, 'HEAD'), /1 of 2 jobs passed, but not test.nodes.start-page.test.ts \(not run\)$/);
   assert.deepEqual(openAfter(drive), [drive]);
   // The last one may be a new job, which the record does not list.
-  for (const path of ['SOURCES.md', 'test/drive/helper.ts', 'test/drive/new.test.ts']) assert.equal(openAfter(path), undefined, path);
+  const common = ['SOURCES.md', 'native/http/src/tests/mod.rs', 'test/drive/helper.ts', 'test/drive/new.test.ts'];
+  for (const path of common) assert.equal(openAfter(path), undefined, path);
 });
 
 test('a corrected page clears no failure of a job that does not read it', () => {
