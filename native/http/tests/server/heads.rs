@@ -1,11 +1,9 @@
 //! Heads that are malformed, slow, incomplete or damaged.
 
-use crate::client::{Ask, Client};
-use crate::world::{World, tables, with_limits, with_server, without_timeouts};
+use crate::client::Ask;
+use crate::world::{PROBE, World, tables, with_limits, with_server, without_timeouts};
 use openlake_http::Limits;
 use std::time::Duration;
-
-const PROBE: &str = "GET /-/live HTTP/1.1\r\nhost: a\r\n\r\n";
 
 #[test]
 fn heads_may_arrive_byte_by_byte() {
@@ -83,16 +81,6 @@ fn unsigned_and_unreadable_requests_are_refused() {
     });
 }
 
-/// A connection to which `limits` apply after its next request. On a busy machine, short ones would end its TLS handshake.
-async fn established_client(world: &World, limits: &Limits) -> Client {
-    world.server.set_tables(tables(without_timeouts()));
-    let mut client = world.client().await;
-    client.send(PROBE).await;
-    assert_eq!(client.read(false).await.status, 200);
-    world.server.set_tables(tables(limits.clone()));
-    client
-}
-
 #[test]
 fn slow_heads_get_408_and_idle_connections_close() {
     let limits = Limits {
@@ -101,12 +89,12 @@ fn slow_heads_get_408_and_idle_connections_close() {
         ..Limits::default()
     };
     with_limits(limits.clone(), async |world: World| {
-        let mut client = established_client(&world, &limits).await;
+        let mut client = world.established_client(&world.server, &limits).await;
         client.send(format!("{PROBE}GET /-/live HT")).await;
         assert_eq!(client.read(false).await.status, 200);
         assert!(client.read_head().await.starts_with("HTTP/1.1 408 "));
         assert!(client.is_closed().await);
-        let mut client = established_client(&world, &limits).await;
+        let mut client = world.established_client(&world.server, &limits).await;
         client.send(PROBE).await;
         assert_eq!(client.read(false).await.status, 200);
         assert!(client.is_closed().await);

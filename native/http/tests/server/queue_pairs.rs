@@ -3,7 +3,7 @@
 use crate::client::{ACCESS_KEY, Ask, Client, TLS};
 use crate::pair_network::Fault;
 use crate::pair_node::{COOKIE, Node, step};
-use crate::world::{World, tables, with_limits, with_server};
+use crate::world::{World, tables, with_limits, with_server, without_timeouts};
 use futures_util::future::join;
 use openlake_checksum::{Algorithm, Hasher, base64};
 use openlake_fabric::{Direction, NoQueuePair};
@@ -256,25 +256,38 @@ fn other_protocols_are_declined_also_without_a_signature() {
 fn a_client_that_keeps_silent_gives_its_queue_pair_back() {
     let limits = Limits {
         head_timeout_ms: 50,
-        body_timeout_ms: 50,
-        ..Limits::default()
+        ..without_timeouts()
     };
-    with_limits(limits.clone(), async |world: World| {
-        let node = Node::new(&world, limits.clone());
+    with_limits(without_timeouts(), async |world: World| {
+        let node = Node::new(&world, without_timeouts());
         store(&world, &pattern(50_000)).await;
+        let mut client = world.established_client(&world.server, &limits).await;
         // The client never sends `ready`.
-        node.prepared(&[]).await;
+        assert_eq!(client.ask(step("prepare", &[])).await.status, 200);
         node.is_idle().await;
-        // It never writes.
-        let patient = Limits::default();
-        world.server.set_tables(tables(patient));
-        let session = node.prepared(&[PUT]).await;
-        assert_eq!(node.ready(&session, &[]).await.error(), (408, "RDMATransferTimeout".to_owned()));
+    });
+}
+
+#[test]
+fn a_transfer_without_progress_times_out() {
+    let limits = Limits {
+        body_timeout_ms: 50,
+        ..without_timeouts()
+    };
+    with_limits(without_timeouts(), async |world: World| {
+        let node = Node::new(&world, without_timeouts());
+        store(&world, &pattern(50_000)).await;
+        let times_out = async |session: String| {
+            let mut client = world.established_client(&node.other, &limits).await;
+            let answer = client.ask(step("ready", &[("x-amz-rdma-session", &session)])).await;
+            assert_eq!(answer.error(), (408, "RDMATransferTimeout".to_owned()));
+            node.is_idle().await;
+        };
+        // The client never writes.
+        times_out(node.prepared(&[PUT]).await).await;
         // It takes nothing.
         node.network.state().fault = Fault::Hangs;
-        let session = node.prepared(&[]).await;
-        assert_eq!(node.ready(&session, &[]).await.error(), (408, "RDMATransferTimeout".to_owned()));
-        node.is_idle().await;
+        times_out(node.prepared(&[]).await).await;
     });
 }
 

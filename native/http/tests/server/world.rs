@@ -17,6 +17,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub const PROBE: &str = "GET /-/live HTTP/1.1\r\nhost: a\r\n\r\n";
 const TEMPLATE: &str = "<Error><Code>{code}</Code><Message>{message}</Message>{elements}<Resource>{resource}</Resource><RequestId>{request_id}</RequestId></Error>";
 
 thread_local! {
@@ -97,6 +98,15 @@ pub struct World {
 impl World {
     pub async fn client(&self) -> Client {
         Client::connect(&self.runtime, self.server.local_address()).await
+    }
+    /// A connection to `server`, which gets `limits` only afterwards. On a busy machine, short timeouts would end the TLS handshake.
+    pub async fn established_client(&self, server: &Server, limits: &Limits) -> Client {
+        server.set_tables(tables(without_timeouts()));
+        let mut client = Client::connect(&self.runtime, server.local_address()).await;
+        client.send(PROBE).await;
+        assert_eq!(client.read(false).await.status, 200);
+        server.set_tables(tables(limits.clone()));
+        client
     }
     /// One request on a connection of its own.
     pub async fn ask(&self, ask: Ask) -> Answer {
