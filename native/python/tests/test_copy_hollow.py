@@ -1,9 +1,11 @@
 """Files that have the name of weights but not their content cost the target no model."""
 
+import json
+
 import pytest
 from test_copy import contents
 from test_copy_losses import codes, pickled, put, safetensors
-from test_copy_options import SINGLE, sharded, stored
+from test_copy_options import INDEX, SHARDS, SINGLE, filters, sharded, stored
 from test_faults import once
 
 from openlake import _copy
@@ -25,6 +27,55 @@ def test_weights_that_end_before_their_header_supersede_nothing(origin, bucket_u
     cut = {SINGLE: safetensors()[:size]}
     assert _copy.copy(origin, write(tmp_path, cut), target, False) == [True]
     assert stored(origin, target) == sharded(b"old") | cut
+
+
+def advises_to_keep(capsys, name):
+    [warning] = (line for line in capsys.readouterr().err.splitlines() if "older weights in" in line)
+    assert name in warning and ("keep them" in warning) != ("Remove them" in warning)
+    return "keep them" in warning
+
+
+@pytest.mark.parametrize(("source_name", "target_name"), [("", ""), (SINGLE, ""), (SINGLE, SINGLE)], ids=["folder", "file", "named file"])
+@pytest.mark.parametrize("kind", HOLLOW)
+def test_no_warning_advises_to_remove_the_only_whole_weights(origin, bucket_url, tmp_path, capsys, kind, source_name, target_name):
+    target = put(origin, f"{bucket_url}/m/", sharded(b"old"))
+    folder = write(tmp_path, {SINGLE: HOLLOW[kind]})
+    assert _copy.copy(origin, f"{folder}/{source_name}", target + target_name, False) == [True]
+    assert advises_to_keep(capsys, SHARDS[0])
+
+
+@pytest.mark.parametrize(("names", "rules"), [([INDEX, SHARDS[0]], []), ([INDEX, *SHARDS], [f"-{SHARDS[1]}"])], ids=["absent", "excluded"])
+def test_older_weights_are_to_be_kept_if_the_new_index_lacks_a_shard(origin, bucket_url, tmp_path, capsys, names, rules):
+    target = put(origin, f"{bucket_url}/m/", MODEL)
+    source = write(tmp_path, {name: sharded(safetensors())[name] for name in names})
+    assert not codes(_copy.copy(origin, source, target, False, filters(*rules)))
+    assert advises_to_keep(capsys, SINGLE)
+
+
+@pytest.mark.parametrize("is_old_whole", [True, False])
+def test_the_index_of_a_truncated_shard_does_not_replace_that_of_whole_weights(origin, bucket_url, tmp_path, is_old_whole):
+    old = sharded(safetensors() if is_old_whole else POINTER)
+    target = put(origin, f"{bucket_url}/m/", old)
+    shards = {f"model-0000{number}-of-00003.safetensors": safetensors() for number in (1, 2)}
+    shards["model-00003-of-00003.safetensors"] = HOLLOW["cut"]
+    new = shards | {INDEX: json.dumps({"weight_map": dict(zip("abc", shards, strict=True))}).encode()}
+    outcomes = _copy.copy(origin, write(tmp_path, new), target, False)
+    assert stored(origin, target) == (old if is_old_whole else old | new)
+    assert codes(outcomes) == (["IncompleteFolder"] * len(new) if is_old_whole else [])
+
+
+@pytest.mark.parametrize("target_name", ["", INDEX])
+def test_the_shards_of_an_index_that_is_copied_alone_are_not_older_weights(origin, bucket_url, tmp_path, capsys, target_name):
+    new = sharded(safetensors())
+    target = put(origin, f"{bucket_url}/m/", MODEL | {name: new[name] for name in SHARDS})
+    assert _copy.copy(origin, f"{write(tmp_path, new)}/{INDEX}", target + target_name, False) == [True]
+    assert f"older weights in {SINGLE}:" in capsys.readouterr().err
+
+
+def test_older_weights_are_to_be_removed_beside_a_whole_file(origin, bucket_url, tmp_path, capsys):
+    target = put(origin, f"{bucket_url}/m/", sharded(b"old"))
+    _copy.copy(origin, f"{write(tmp_path, MODEL)}/{SINGLE}", target, False)
+    assert not advises_to_keep(capsys, SHARDS[0])
 
 
 @pytest.mark.parametrize("kind", HOLLOW)

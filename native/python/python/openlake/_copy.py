@@ -13,9 +13,10 @@ from ._cp.comparison import Comparisons
 from ._cp.comparison import has_copy as _has_copy  # Released tests patch `_has_copy` and `_Copy` in this module.
 from ._cp.executor import Copy as _Copy
 from ._cp.executor import DryRun
+from ._cp.hollow import is_hollow_at
 from ._cp.outcome import Outcome, report
 from ._cp.plan import Scope, plan_copy
-from ._cp.selection import Selection, select
+from ._cp.selection import Selection, read_single_index, select
 from ._cp.source import File, Filter, find_files, is_selected, say
 from ._cp.target import find_aliases, find_replacing, rounds, warn_of_older_settings, warn_of_older_weights
 from ._errors import failed
@@ -60,10 +61,14 @@ def _copy_file(job: _Job, file: File) -> list[Outcome]:
     target = job.scope.target
     _warn_if_all_excluded(job, [file])
     files = [file] if job.scope.is_wanted(posixpath.basename(job.source)) else []
-    outcomes = _plan_and_execute(job, Selection(files, weights=set(), refused=[], unread={}, indexes={}))
-    if files:
-        place = target.root if file.name is None else posixpath.join(target.root, file.name)
-        warn_of_older_weights(target.client, place)
+    place = target.root if file.name is None else posixpath.join(target.root, file.name)
+    incomplete = {posixpath.basename(place)} if files and is_hollow_at(target.client, file, place) else set()
+    indexes = read_single_index(target.client, file) if files else {}
+    selection = Selection(files, weights=set(), refused=[], unread={}, indexes=indexes, incomplete=incomplete)
+    outcomes = _plan_and_execute(job, selection)
+    # The plan warns only of a file with a name.
+    if files and file.name is None:
+        warn_of_older_weights(target.client, place, incomplete)
     return outcomes
 
 

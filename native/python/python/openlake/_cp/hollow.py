@@ -8,10 +8,12 @@ import posixpath
 from typing import BinaryIO, NamedTuple
 
 from .._client import Client
+from .._model_files import shards_of
 from .._object_info import is_url
 from .._publish.target import Target
 from .._threads import in_parallel
 from .._weight_names import MAX_HEADER_BYTES, formats, whole_name
+from . import legacy_torch
 from .source import File, read
 
 _POINTER = b"version https://git-lfs.github.com/spec/"
@@ -46,13 +48,34 @@ def examine_weights(target: Target, files: list[File]) -> Examined:
     return Examined(hollow, unread)
 
 
+def is_hollow_at(client: Client, file: File, place: str) -> bool:
+    """Whether a file that is copied alone is known to make hollow weights at this path or URL."""
+    if file.is_stream:
+        return False
+    directory, name = posixpath.split(place)
+    with contextlib.suppress(OSError):
+        return bool(examine_weights(Target(client, directory or "."), [file._replace(name=name)]).hollow)
+    return False
+
+
 def would_replace_weights(target: Target, hollow: File) -> bool:
     """Whether the target has a file of this name that is not known to be hollow."""
     name = str(hollow.name)
     size = _size_at(target, name)
     # The copy of this very file has its size.
-    if size is None or size == hollow.size:
-        return False
+    return size is not None and size != hollow.size and _may_be_whole(target, name, size)
+
+
+def names_other_weights(target: Target, index: str, shards: set[str]) -> bool:
+    """Whether the target's index of this name leads to weights other than these shards, and they are not known to be hollow."""
+    for name in sorted(shards_of(index, target.read(index) or b"") - shards):
+        size = _size_at(target, name)
+        if size is not None and _may_be_whole(target, name, size):
+            return True
+    return False
+
+
+def _may_be_whole(target: Target, name: str, size: int) -> bool:
     with contextlib.suppress(OSError):
         return not _is_hollow(target.client, File(target.place(name), size, name), reads_header=True)
     return True
@@ -102,6 +125,8 @@ def _is_cut_off(client: Client, file: File) -> bool:
             import zipfile
 
             return not zipfile.is_zipfile(opened)
+        if legacy_torch.may_begin_with(start):
+            return legacy_torch.is_cut_off(opened, file.size)
         return _is_cut_off_safetensors(opened, start, file.size)
 
 

@@ -64,6 +64,7 @@ def plan_copy(scope: Scope, selection: Selection, comparisons: Comparisons) -> C
         models=models,
         indexes={name: shards for name, shards in selection.indexes.items() if name in states},
         is_copy=True,
+        incomplete=selection.incomplete,
         may_remove=scope.may_remove,
         may_invalidate=not may_overwrite_sources(scope.target, changing_sources),
     )

@@ -13,7 +13,7 @@ from .._publish.one_model import find_stale
 from .._publish.target import Target
 from .._threads import in_parallel
 from .._weight_names import BOUND_INDEX, INDEX, is_model_file, saved_models, whole_name
-from .hollow import examine_weights, would_replace_weights
+from .hollow import examine_weights, names_other_weights, would_replace_weights
 from .source import File, read, say
 
 
@@ -26,6 +26,8 @@ class Selection(NamedTuple):
     unread: dict[str, OSError]
     # The files that each index names.
     indexes: dict[str, set[str]]
+    # The names of hollow weights, and of indexes that will lack a shard.
+    incomplete: set[str]
 
 
 class _Defects(NamedTuple):
@@ -41,13 +43,19 @@ class _Defects(NamedTuple):
     unread: dict[str, OSError]
 
 
+class _Destruction(NamedTuple):
+    hollow: File
+    # The name of the target's file that whole weights would be lost with.
+    replaced: str
+
+
 class _Survey(NamedTuple):
     """What is wrong with a source, and what the filters take from it."""
 
     defects: _Defects
     hollow_folders: set[str]
-    # By folder: a hollow file that would overwrite real weights.
-    destructive: dict[str, File]
+    # By folder.
+    destructive: dict[str, _Destruction]
     excluded: set[str]
 
 
@@ -61,22 +69,45 @@ def select(target: Target, found: list[File], is_wanted: Callable[[str], bool]) 
     hollow, unread_weights = examine_weights(target, [file for file in wanted if is_model_file(str(file.name))])
     for file in hollow:
         say(f"{file.source} is empty, cut off or a pointer of Git LFS, so the weights of its folder supersede nothing")
+    defects = _find_defects(client, _model_files_beside(wanted, found))
+    wanted_indexes = {name: shards for name, shards in defects.shards.items() if is_wanted(name)}
     survey = _Survey(
-        defects=_find_defects(client, _model_files_beside(wanted, found)),
+        defects=defects,
         hollow_folders=set(map(folder_of, hollow)),
-        destructive={folder_of(file): file for file in hollow if would_replace_weights(target, file)},
+        destructive=_find_destructive(target, hollow, wanted_indexes),
         excluded={str(file.name) for file in found} - {str(file.name) for file in wanted},
     )
     stale = _find_stale(client, found, survey)
     if skipped := ", ".join(file.source for file in wanted if file.name in stale):
         say(f"skipped these, which are no part of the model in their folder. To get one, copy it as a single file: {skipped}")
 
-    unread = survey.defects.unread | unread_weights
-    selection = Selection(files=[], weights=set(), refused=[], unread=unread, indexes=survey.defects.shards)
+    unread = defects.unread | unread_weights
+    incomplete = defects.incomplete.union(str(file.name) for file in hollow) - stale
+    selection = Selection(files=[], weights=set(), refused=[], unread=unread, indexes=defects.shards, incomplete=incomplete)
     for file in wanted:
         if file.name not in stale:
             _admit(selection, file, survey, target)
     return selection
+
+
+def read_single_index(client: Client, file: File) -> dict[str, set[str]]:
+    """By its name, the shards of an index that is copied alone. Empty for any other file."""
+    if file.name is None or file.is_stream or not INDEX.fullmatch(file.name):
+        return {}
+    # The copy of the file reports the error.
+    with contextlib.suppress(OSError):
+        return {file.name: shards_of(file.name, read(client, file))}
+    return {}
+
+
+def _find_destructive(target: Target, hollow: list[File], indexes: Mapping[str, set[str]]) -> dict[str, _Destruction]:
+    """By folder. A hollow shard also makes its index worthless, which must not replace the index of whole weights."""
+    destructive = {folder_of(file): _Destruction(file, str(file.name)) for file in hollow if would_replace_weights(target, file)}
+    for index, shards in indexes.items():
+        hollow_shard = next((file for file in hollow if file.name in shards), None)
+        if hollow_shard is not None and names_other_weights(target, index, shards):
+            destructive.setdefault(folder_of(hollow_shard), _Destruction(hollow_shard, index))
+    return destructive
 
 
 def _admit(selection: Selection, file: File, survey: _Survey, target: Target) -> None:
@@ -91,8 +122,8 @@ def _admit(selection: Selection, file: File, survey: _Survey, target: Target) ->
         selection.refused.append((file, failed(problem, "InvalidatedSource")))
     elif is_model_file(name) and folder_of(file) in survey.destructive:
         # The other files of the model stay too, or they would load together with the old weights.
-        hollow = survey.destructive[folder_of(file)]
-        problem = f"{hollow.source} has no whole weights, and would replace {target.place(str(hollow.name))}"
+        hollow, replaced = survey.destructive[folder_of(file)]
+        problem = f"{hollow.source} has no whole weights, and would replace {target.place(replaced)}"
         remedy = "Complete the source, or delete the target's file"
         selection.refused.append((file, failed(f"{problem}. {remedy}", "IncompleteFolder")))
     elif name in survey.defects.leftovers:
@@ -103,6 +134,7 @@ def _admit(selection: Selection, file: File, survey: _Survey, target: Target) ->
         selection.refused.append((file, failed(problem, "IncompleteFolder")))
     elif absent:
         say(f"{name} tells readers that its folder is complete, but a filter excludes {absent}")
+        selection.incomplete.add(name)
         selection.files.append(file)
     else:
         selection.files.append(file)

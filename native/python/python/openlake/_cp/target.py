@@ -145,7 +145,7 @@ def warn_of_older_settings(target: Target, copied: set[str], found: set[str]) ->
             say(f"the source lacks these, and readers apply them to the copied model: {', '.join(map(target.place, older))}")
 
 
-def warn_of_older_weights(client: Client, place: str) -> None:
+def warn_of_older_weights(client: Client, place: str, incomplete: set[str]) -> None:
     """For the copy of one file, which may be one of several that make up a save."""
     directory, name = posixpath.split(place)
     models = models_to_observe([name])
@@ -153,6 +153,6 @@ def warn_of_older_weights(client: Client, place: str) -> None:
         return
     with contextlib.suppress(OSError):
         folder = Target(client, directory or ".").observe(models)
-        for rivals in find_rivals(folder, Change({name: "added"})):
+        for rivals in find_rivals(folder, Change({name: "added"}, incomplete=incomplete)):
             if rivals.names:
                 say(f"{place}: {rivals.warning.format(', '.join(rivals.names))}")

@@ -34,6 +34,8 @@ class Change(NamedTuple):
     may_invalidate: bool = True
     # The data of the checkpoint that it replaces.
     unused: Collection[str] = ()
+    # Weights without their whole content, and indexes that lack a shard.
+    incomplete: Collection[str] = ()
 
     def together_in(self, *states: State) -> list[str]:
         return [name for name in self.together if self.files[name] in states]

@@ -27,10 +27,14 @@ from .facts import Change, Folder
 _MISTRAL_NAME = "consolidated.safetensors"
 # Each reader takes another of these for the model of a folder, or applies one to the other.
 _LAYOUTS = (SINGLE_NAME, "adapter_model.safetensors", _MISTRAL_NAME)
-# Programs filter warnings by their text, so these two phrases stay.
+# Programs filter warnings by their text, so these phrases stay.
 _OTHERS = (
     "the folder has older weights in {}: readers may load these in place of the new weights, or with them. "
-    "Remove them, or write the whole model to an empty folder"
+    "Remove them, or write the whole model to an empty folder. Before you remove any, check that the new weights are complete"
+)
+_BESIDE_INCOMPLETE = (
+    "the folder has older weights in {}: keep them, because the new weights are incomplete. "
+    "Readers may fail until you copy the whole model, or delete the new weights"
 )
 _SEVERAL = "these are several sets of weights, and readers differ in which they load: {}. Remove all but one set"
 
@@ -85,7 +89,8 @@ def find_rivals(folder: Folder, change: Change, removed: Collection[str] = ()) -
         if result.is_written_model(family):
             directory = posixpath.dirname(family)
             older = result.older_weights(family) | result.older_layouts(family)
-            yield Rivals(directory, sorted(older), _OTHERS)
+            is_whole = result.families[family].isdisjoint(change.incomplete)
+            yield Rivals(directory, sorted(older), _OTHERS if is_whole else _BESIDE_INCOMPLETE)
             for names in result.competing_sets(family):
                 yield Rivals(directory, names, _SEVERAL)
 
