@@ -1,6 +1,6 @@
 /** Under the reference load, eight real nodes keep their bytes on the fast paths. */
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { type TestContext, test } from 'node:test';
 import { waitForValue } from '../support/wait.ts';
 import { type EightNodes, eightNodes } from './eight-nodes.ts';
@@ -10,10 +10,22 @@ import { shareOf, transfersDuring } from './transfers.ts';
 const GOAL = 0.99;
 
 /**
+ * Resumes the slow node ten times a second. A round ends each pause from this process's event loop, which also signs and compares the bodies.
+ * On a busy machine, pauses of 30 ms then last for seconds, and the node's own requests time out.
+ */
+function limitPauses({ nodes }: EightNodes): Disposable {
+  const slowNode = nodes.at(-1) ?? assert.fail('no node');
+  const watchdog = spawn('sh', ['-c', 'while sleep 0.1; do kill -CONT "$0" || exit; done', String(slowNode.pid)], { stdio: 'ignore' });
+  return { [Symbol.dispose]: () => void watchdog.kill('SIGKILL') };
+}
+
+/**
  * The first round opens the connections, and uses up whatever a load can use up. Further rounds are needed only if the machine stalls for
  * longer than the timeouts of RDMA.
  */
-async function assertFastPaths(context: TestContext, { configs, round }: EightNodes, path: string): Promise<void> {
+async function assertFastPaths(context: TestContext, cluster: EightNodes, path: string): Promise<void> {
+  const { configs, round } = cluster;
+  using _ = limitPauses(cluster);
   await round();
   const transfers = await waitForValue(
     'a round on the fast paths',
