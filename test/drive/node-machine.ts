@@ -129,24 +129,32 @@ function hasCrashedAtOnce(log: string): boolean {
   return prefix !== undefined && !new RegExp(`^${prefix}\\d{4}-\\d\\d-\\d\\dT`, 'm').test(log);
 }
 
+/** Emulated, a CPU may also hang in the kernel before a node logs anything. A single report of a stall can be due to a busy host. */
+function hasHungAtOnce(log: string): boolean {
+  const stalls = log.match(/rcu: INFO: \w+ detected stalls/g) ?? [];
+  return stalls.length > 1 && !/^(second: |)\d{4}-\d\d-\d\dT/m.test(log);
+}
+
 async function becomesReady(machine: NodeMachine): Promise<boolean> {
   const deadlineMs = performance.now() + BOOT_TIMEOUT_MS;
   while (!/^(?!second: ).*ready s3=/m.test(machine.said())) {
     const isOver = await Promise.race([machine.ended.then(() => true), sleep(100, false)]);
+    if (hasHungAtOnce(machine.said())) return false;
     // The first node of a new cluster would wait for the second one indefinitely.
     if (isOver || /the node ended with \d+\s/.test(machine.said()) || performance.now() > deadlineMs) return false;
   }
   return true;
 }
 
-/** A machine whose node serves. It is booted again after a crash of the kernel or of V8 at startup. */
+/** A machine whose node serves. It is booted again if the kernel crashes or hangs at startup, or V8 crashes. */
 export async function bootServingNode(folder: string, config: NodeConfig, equipment: Equipment): Promise<NodeMachine> {
   for (let boot = 1; ; boot++) {
     const machine = bootNode(folder, config, equipment);
     if (await becomesReady(machine)) return machine;
     await machine[Symbol.asyncDispose]();
     const log = machine.said();
-    if (!hasCrashedAtOnce(log) || boot === BOOTS) throw new Error(`the node did not become ready, boot ${boot}: ${log}`);
+    const isEmulationFault = hasCrashedAtOnce(log) || hasHungAtOnce(log);
+    if (!isEmulationFault || boot === BOOTS) throw new Error(`the node did not become ready, boot ${boot}: ${log}`);
   }
 }
 

@@ -28,6 +28,8 @@ export function writePreviousImage(name: ImageName, folder: string): string {
       cpSync(join(previousFolder, path), join(app, path), { recursive: true, verbatimSymlinks: true, filter: isNeeded });
     }
     buildah('umount', container);
+    // The present images preload a file that the previous release does not have.
+    buildah('config', '--env', 'NODE_OPTIONS=', container);
     const image = `oci:${folder}:${name}`;
     buildah('commit', '--quiet', container, image);
     return image;

@@ -1,15 +1,13 @@
 /** The commands of docs/operating/upgrading.md upgrade a cluster of the previous release, under a load without retries on linked buckets. */
 import assert from 'node:assert/strict';
-import { readFileSync, rmSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parse } from 'yaml';
-import type { ImageName } from '../../helm/release/images.ts';
 import { version } from '../architecture/version-files.ts';
 import { inlineCommand } from '../cluster/users-page.ts';
 import { temporaryFolder } from '../node/engine/node-process.ts';
-import { buildah } from '../provision/base-images.mjs';
 import { PREVIOUS_RELEASE } from '../provision/previous-release.mjs';
 import { waitForValue, waitUntil } from '../support/wait.ts';
 import { createLoadBucket, goOn, loadNode, type NodeLoad, onOneConnection } from '../upgrade/balanced-load.ts';
@@ -32,24 +30,10 @@ async function run({ shell }: RealNodes, ...lines: readonly string[]): Promise<v
   assert.equal(code, 0, `${stdout}\n${stderr}`);
 }
 
-/** As `writePreviousImage`. The present images preload a file through NODE_OPTIONS, which the previous release does not have. */
-function writeWithoutPreload(name: ImageName, folder: string): string {
-  // buildah names an image after its folder, and refuses the capitals of a temporary one.
-  const scratch = `/dev/shm/openlake-previous-${process.pid}`;
-  using cleanUp = new DisposableStack();
-  cleanUp.defer(() => rmSync(scratch, { recursive: true, force: true }));
-  const container = buildah('from', '--quiet', writePreviousImage(name, scratch));
-  cleanUp.defer(() => void buildah('rm', container));
-  buildah('config', '--env', 'NODE_OPTIONS=', container);
-  const image = `oci:${folder}:${name}`;
-  buildah('commit', '--quiet', container, image);
-  return image;
-}
-
 async function pushImages(nodes: RealNodes): Promise<void> {
   using folder = temporaryFolder();
   for (const name of ['node', 'operator'] as const) {
-    const image = writeWithoutPreload(name, folder.path);
+    const image = writePreviousImage(name, folder.path);
     await run(nodes, `skopeo copy --quiet '${image}' docker://${IMAGES}/${name}:${previousVersion}`);
   }
   await run(nodes, inlineCommand('sh push.sh', `docs/${PAGE}`).replace('REGISTRY', IMAGES));

@@ -26,6 +26,8 @@ before(async () => {
     {
       // RDMA between nodes would open a second endpoint.
       config: { ...config, network: { rdma_devices: ['rxa', 'rxc', 'va'], rdma_links: 'off' } },
+      // A device has 3 s to connect, which is too little under emulation on a busy host.
+      hasSlowClock: true,
     },
   );
   const [credential] = config.credentials;

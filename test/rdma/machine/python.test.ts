@@ -37,7 +37,12 @@ after(async () => {
 
 /** Runs a command that must succeed, and returns its output. */
 async function succeed(command: string): Promise<string> {
-  const [output, code] = await machine.run(`${command}; echo "exit $?"`, /^.*^exit (\d+)\n/ms);
+  const from = machine.length();
+  const untilExit = /^.*^exit (\d+)\n/ms;
+  machine.send(`${command}; echo "exit $?"`);
+  // Any output restarts the timeout, so a command fails only if it makes no progress, however slow the host is.
+  while (!untilExit.test(machine.output().slice(from))) await machine.printed(/./s, machine.length());
+  const [output, code] = await machine.printed(untilExit, from);
   assert.equal(code, '0', `${output}\n${machine.said()}`);
   return output;
 }
