@@ -17,6 +17,12 @@ import { clusterConfigs, NodeProcess, temporaryFolder } from '../engine/node-pro
 
 const MAIN = join(import.meta.dirname, '../../../operator/cli/main.ts');
 const LITTLE = ['--duration', '500ms', '--objects', '200', '--size', '24MiB', '--concurrency', '2'];
+const MINIMAL = join(import.meta.dirname, '../../../crds/examples/minimal.yaml');
+/**
+ * The sweep of small reads uses at most half of a node's connections. With the default, it may go on to 1,024 in flight. A node that has
+ * only a few percent of a CPU is then seconds behind, misses its peers' responses to pings, and responds with 503.
+ */
+const MAX_CONNECTIONS = 64;
 
 const rowsOf = ({ rows }: Report): string[] => rows.map(({ workload, transport }) => `${workload} ${transport}`);
 
@@ -59,7 +65,10 @@ describe('a local cluster', () => {
   };
 
   before(async () => {
-    cluster = await startCluster();
+    using folder = temporaryFolder();
+    const resource = join(folder.path, 'cluster.yaml');
+    writeFileSync(resource, `${readFileSync(MINIMAL, 'utf8')}  service:\n    maxConnections: ${MAX_CONNECTIONS}\n`);
+    cluster = await startCluster(resource);
     pids = (await cluster.waitRedundant()).nodes.map(({ pid }) => pid ?? Number.NaN);
     using client = rawClient(cluster.env);
     await client.send('PUT', '/mine');
@@ -82,6 +91,7 @@ describe('a local cluster', () => {
     assert.equal(code, 0, stdout + stderr);
     const report = JSON.parse(readFileSync(join(cluster.dataFolder, 'slow/report.json'), 'utf8')) as Report;
     assert.deepEqual([report.slowest.nodes[0]?.name, report.slowest.nodes[0]?.isOutlier], ['p0-2', true], stdout);
+    assert.ok(Math.max(...report.sweep.map(({ concurrency }) => concurrency)) <= MAX_CONNECTIONS / 2, stderr);
     assert.match(stdout, /Slowest node: +p0-2 /);
     assert.match(stdout, /Slowest link: .*p0-2/);
     assert.match(readFileSync(join(cluster.dataFolder, 'slow/report.html'), 'utf8'), /<strong>p0-2</);
@@ -153,7 +163,8 @@ test('measures every workload with TLS, where each node has its own certificate 
     const [certificate_file, key_file] = [join(folder, `${config.node.name}.crt`), join(folder, `${config.node.name}.key`)];
     writeFileSync(certificate_file, issued.certificate);
     writeFileSync(key_file, issued.key);
-    return stack.use(new NodeProcess(folder, { ...config, s3_tls: { mode: 'accept', certificate_file, key_file } }));
+    const limits = { ...config.limits, max_connections: MAX_CONNECTIONS };
+    return stack.use(new NodeProcess(folder, { ...config, limits, s3_tls: { mode: 'accept', certificate_file, key_file } }));
   });
   for (const node of nodes) await node.ready().then(() => waitForDrives(node));
   const [{ file, config }] = nodes as [NodeProcess];
