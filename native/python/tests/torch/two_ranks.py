@@ -5,6 +5,7 @@ Frameworks are imported in functions, because a spawned worker imports this file
 
 import itertools
 import json
+import multiprocessing
 import os
 import sys
 import warnings
@@ -12,7 +13,7 @@ from pathlib import Path
 
 import torch
 import torch.distributed as dist
-from torch.utils.data import DataLoader
+from torch.utils.data import DataLoader, get_worker_info
 
 from openlake.torch import IterableDataset, MapDataset
 
@@ -34,6 +35,25 @@ class Wrapper(torch.utils.data.IterableDataset):
 
     def __iter__(self):
         yield from self.dataset
+
+
+class FirstWorker:
+    """Makes the first epoch outlast the start of this rank's first worker.
+
+    If Accelerate dispatches the batches, only rank 0 waits for its workers. A persistent worker of another rank that starts after the
+    first epoch sees the second epoch twice, and warns of a repeated order, although its samples are never used.
+    """
+
+    def __init__(self):
+        self.has_begun = multiprocessing.get_context("fork").Event()
+
+    def decode(self, sample):
+        if get_worker_info().id == 0:
+            self.has_begun.set()
+        return decode(sample)
+
+    def wait(self):
+        assert self.has_begun.wait(600), "the first worker has read no sample"
 
 
 def warnings_of(run):
@@ -135,8 +155,11 @@ def with_lightning(prefix, folder):
     yield "fabric", epochs_of(fabric.setup_dataloaders(loader(**WORKERS)))
 
 
-def epochs_of(loader, has_length=True):
-    epochs = [[batch["number"].tolist() for batch in loader] for _ in range(EPOCHS)]
+def epochs_of(loader, has_length=True, after_epoch=lambda: None):
+    epochs = []
+    for _ in range(EPOCHS):
+        epochs.append([batch["number"].tolist() for batch in loader])
+        after_epoch()
     assert not has_length or len(loader) == len(epochs[0])
     return [[number for batch in batches for number in batch] for batches in epochs]
 
@@ -149,15 +172,16 @@ def with_accelerate(prefix):
         assert accelerator.num_processes == 2
         return accelerator.prepare(DataLoader(dataset, batch, **options))
 
-    def dataset(**options):
-        return IterableDataset(prefix, decode, shuffle=True, **options)
+    def dataset(transform=decode, **options):
+        return IterableDataset(prefix, transform, shuffle=True, **options)
 
     for mode, dispatch in (("dispatched", None), ("sharded", False)):
         for name, options in (("plain", {}), ("workers", WORKERS)):
             yield f"accelerate {mode} {name}", epochs_of(prepared(dataset(), options, dispatch_batches=dispatch))
-        split = prepared(dataset(), PERSISTENT, 2 * BATCH, dispatch_batches=dispatch, split_batches=True)
+        first_worker = FirstWorker()
+        split = prepared(dataset(first_worker.decode), PERSISTENT, 2 * BATCH, dispatch_batches=dispatch, split_batches=True)
         # Accelerate rounds the length of its shard up as if batches were not split.
-        yield f"accelerate {mode} split", epochs_of(split, has_length=dispatch is None)
+        yield f"accelerate {mode} split", epochs_of(split, has_length=dispatch is None, after_epoch=first_worker.wait)
         yield f"accelerate {mode} wrapped", epochs_of(prepared(Wrapper(dataset()), WORKERS, dispatch_batches=dispatch), has_length=False)
     yield "accelerate spawned", epochs_of(prepared(dataset(), SPAWNED))
     yield "accelerate explicit ranks", epochs_of(prepared(dataset(rank=dist.get_rank(), world_size=2), {}))
