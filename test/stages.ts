@@ -305,7 +305,7 @@ function pythonPackage(): readonly Defined[] {
     ),
     ...tests(
       withNodes('python', 'python package', 'libfabric'),
-      /^native\/python\/tests\/(?!engines\/|torch\/test_(frameworks|libraries))(\w+\/)?test_(?!with_|reverse_proxies\.)\w+\.py$/,
+      /^native\/python\/tests\/(?!engines\/|gpu\/|torch\/test_(frameworks|libraries))(\w+\/)?test_(?!with_|reverse_proxies\.)\w+\.py$/,
       [packageFolder],
     ),
     ...tests(
@@ -314,7 +314,7 @@ function pythonPackage(): readonly Defined[] {
       [packageFolder],
       `OPENLAKE_TEST_PROXIES=${proxiesFolder}`,
     ),
-    ...tests(withFrameworks, /^native\/python\/tests\/(torch\/test_(frameworks|libraries)|(\w+\/)?test_with_\w+)\.py$/, [
+    ...tests(withFrameworks, /^native\/python\/tests\/(torch\/test_(frameworks|libraries)|(?!gpu\/)(\w+\/)?test_with_\w+)\.py$/, [
       packageFolder,
       frameworksFolder,
     ]),
@@ -336,6 +336,16 @@ function pythonPackage(): readonly Defined[] {
     ]),
     ...released(serving, 'engines', [packageFolder, enginesFolder], ...cpuEngines),
   ];
+}
+
+const rehearse = (file: string): readonly string[] => [process.execPath, file, '--rehearse', '--package', packageFolder];
+
+/** `npm run test:gpu` and `npm run bench:gpu` on the CPU, so that they still work when a GPU is at hand. */
+function gpuRehearsals(): readonly Defined[] {
+  return commands(withNodes('gpu rehearsal', 'python package', 'training frameworks', 'gpu libraries', 'minio'), {
+    'native/python/tests/gpu': rehearse('test/gpu/test.ts'),
+    'test/gpu/bench.ts': [...rehearse('test/gpu/bench.ts'), '--tls'],
+  });
 }
 
 /** The simulation on other seeds than the fixed ones of its Rust tests. */
@@ -375,6 +385,7 @@ export function allJobs(): readonly Job[] {
     ...rustTests(),
     ...simulations(),
     ...pythonPackage(),
+    ...gpuRehearsals(),
     ...systemTests(),
   ].map(inSuite);
 }

@@ -156,6 +156,7 @@ export const NEEDS = {
   'older releases': withCargo(script('previous-release.mjs older')),
   'language model': { after: ['python'], commands: [script('language-model.mjs')] },
   loaders: { after: ['python', 'pytorch'], commands: [script('loader-bench.mjs')] },
+  'gpu libraries': { after: ['python'], commands: [script('gpu-libraries.mjs')] },
   'bench client': withGo('bench-client.mjs'),
   fio: { packages: { fio: 'fio' } },
   // Python evicts MinIO's files from the page cache.
