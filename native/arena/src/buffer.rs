@@ -1,26 +1,20 @@
 //! Memory that a caller lends for one operation: a slice, or its equivalent on a GPU.
 
 use crate::cuda::Gpu;
-use std::marker::PhantomData;
+use crate::fence::Fence;
 
 #[derive(Clone, Copy)]
 pub struct DeviceSpan<'a> {
-    gpu: &'static Gpu,
+    fence: &'a Fence,
     pub(crate) address: u64,
     length: usize,
-    borrowed: PhantomData<&'a ()>,
 }
 
 impl<'a> DeviceSpan<'a> {
     /// # Safety
-    /// The range is memory of `gpu` that stays allocated for `'a`. Only a writable range may become a [`BufferMut`].
-    pub unsafe fn new(gpu: &'static Gpu, address: u64, length: usize) -> DeviceSpan<'a> {
-        DeviceSpan {
-            gpu,
-            address,
-            length,
-            borrowed: PhantomData,
-        }
+    /// The range is memory of the fence's GPU that stays allocated for `'a`. Only a writable range may become a [`BufferMut`].
+    pub unsafe fn new(fence: &'a Fence, address: u64, length: usize) -> DeviceSpan<'a> {
+        DeviceSpan { fence, address, length }
     }
 
     fn split_at(self, length: usize) -> (DeviceSpan<'a>, DeviceSpan<'a>) {
@@ -53,11 +47,16 @@ impl<'a> Buffer<'a> {
         self.len() == 0
     }
 
-    pub fn gpu(&self) -> Option<&'static Gpu> {
+    /// What must have passed before the memory is accessed.
+    pub fn fence(&self) -> Option<&'a Fence> {
         match self {
             Buffer::Host(_) => None,
-            Buffer::Device(span) => Some(span.gpu),
+            Buffer::Device(span) => Some(span.fence),
         }
+    }
+
+    pub fn gpu(&self) -> Option<&'static Gpu> {
+        self.fence().map(Fence::gpu)
     }
 
     pub fn host(&self) -> Option<&'a [u8]> {
@@ -85,7 +84,7 @@ pub enum BufferMut<'a> {
 }
 
 impl<'a> BufferMut<'a> {
-    fn shared(&self) -> Buffer<'_> {
+    pub fn shared(&self) -> Buffer<'_> {
         match self {
             BufferMut::Host(bytes) => Buffer::Host(bytes),
             BufferMut::Device(span) => Buffer::Device(*span),

@@ -1,9 +1,10 @@
-//! The CUDA driver API, loaded at run time. Names and numbers follow `cuda.h`, and handles are held as integers.
+//! A GPU: its context, its capabilities and its memory.
 
-use crate::error::{ArenaError, Result, fail};
-use std::ffi::{CStr, c_char, c_int, c_uint, c_void};
+use crate::driver::{Driver, call};
+use crate::error::{Result, fail};
+use std::ffi::{CStr, c_int, c_uint};
 use std::os::fd::{FromRawFd, OwnedFd};
-use std::sync::OnceLock;
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
 const MAX_GPUS: usize = 64;
 const GPU_DIRECT_RDMA_SUPPORTED: c_int = 116;
@@ -14,104 +15,75 @@ const FLUSH_OPTION_HOST: c_int = 1;
 const FLUSH_TARGET_CURRENT_CONTEXT: c_int = 0;
 /// As an ordering and as the scope of a flush.
 const OWNER: c_int = 100;
+const POINTER_MEMORY_TYPE: c_int = 2;
+const MEMORY_TYPE_HOST: c_uint = 1;
 const POINTER_SYNC_MEMOPS: c_int = 6;
 const HANDLE_DMA_BUF: c_int = 1;
 const HOST_REGISTER_PORTABLE: c_uint = 1;
-const STREAM_NON_BLOCKING: c_uint = 1;
-const STREAM_LEGACY: usize = 1;
 const CAPTURE_MODE_RELAXED: c_int = 2;
 
-macro_rules! driver {
-    ($($name:ident($($argument:ty),*);)*) => {
-        /// An older driver lacks some functions.
-        #[allow(non_snake_case)]
-        struct Driver {
-            $($name: Option<unsafe extern "C" fn($($argument),*) -> c_int>,)*
-        }
+static GPUS: PerGpu<Gpu> = PerGpu::new();
 
-        impl Driver {
-            /// # Safety
-            /// `library` is a handle of the CUDA driver that is never closed.
-            unsafe fn bind(library: *mut c_void) -> Driver {
-                // SAFETY: each function has its declared type, and a null pointer becomes `None`.
-                unsafe {
-                    Driver {
-                        $($name: std::mem::transmute::<*mut c_void, Option<unsafe extern "C" fn($($argument),*) -> c_int>>(
-                            libc::dlsym(library, concat!(stringify!($name), "\0").as_ptr().cast()),
-                        ),)*
-                    }
-                }
-            }
-        }
-    };
+/// Locks a mutex whose data stays valid if a holder panics.
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-driver! {
-    cuInit(c_uint);
-    cuGetErrorName(c_int, *mut *const c_char);
-    cuDeviceGetCount(*mut c_int);
-    cuDeviceGet(*mut c_int, c_int);
-    cuDeviceGetAttribute(*mut c_int, c_int, c_int);
-    cuDeviceGetPCIBusId(*mut c_char, c_int, c_int);
-    cuDevicePrimaryCtxRetain(*mut usize, c_int);
-    cuCtxPushCurrent_v2(usize);
-    cuCtxPopCurrent_v2(*mut usize);
-    cuMemAlloc_v2(*mut u64, usize);
-    cuMemFree_v2(u64);
-    cuMemHostRegister_v2(*mut u8, usize, c_uint);
-    cuMemHostUnregister(*mut u8);
-    cuMemGetHandleForAddressRange(*mut c_int, u64, usize, c_int, u64);
-    cuPointerSetAttribute(*const c_uint, c_int, u64);
-    cuStreamCreate(*mut usize, c_uint);
-    cuStreamDestroy_v2(usize);
-    cuStreamSynchronize(usize);
-    cuMemcpyAsync(u64, u64, usize, usize);
-    cuFlushGPUDirectRDMAWrites(c_int, c_int);
-    cuThreadExchangeStreamCaptureMode(*mut c_int);
-}
+/// A value for each GPU, which is made once and stays until the process ends.
+pub(crate) struct PerGpu<T>([(OnceLock<T>, Mutex<()>); MAX_GPUS]);
 
-macro_rules! call {
-    ($driver:expr, $name:ident($($argument:expr),*)) => {
-        match $driver.$name {
-            Some(function) => $driver.check(stringify!($name), function($($argument),*)),
-            None => fail(concat!("the CUDA driver has no ", stringify!($name))),
-        }
-    };
-}
-
-impl Driver {
-    fn get() -> Result<&'static Driver> {
-        static DRIVER: OnceLock<Result<Driver>> = OnceLock::new();
-        DRIVER.get_or_init(Driver::load).as_ref().map_err(ArenaError::clone)
+impl<T> PerGpu<T> {
+    pub(crate) const fn new() -> PerGpu<T> {
+        PerGpu([const { (OnceLock::new(), Mutex::new(())) }; MAX_GPUS])
     }
 
-    fn load() -> Result<Driver> {
-        // SAFETY: this is the name of the CUDA driver, which stays loaded.
-        unsafe {
-            let library = libc::dlopen(c"libcuda.so.1".as_ptr(), libc::RTLD_NOW | libc::RTLD_LOCAL);
-            if library.is_null() {
-                return fail("libcuda.so.1 is not installed");
-            }
-            let driver = Driver::bind(library);
-            call!(driver, cuInit(0))?;
-            Ok(driver)
-        }
-    }
-
-    fn check(&self, function: &str, code: c_int) -> Result<()> {
-        if code == 0 {
-            return Ok(());
-        }
-        let mut name: *const c_char = std::ptr::null();
-        // SAFETY: on success, `name` points to a static string.
-        let name = unsafe {
-            match self.cuGetErrorName {
-                Some(describe) if describe(code, &raw mut name) == 0 => CStr::from_ptr(name).to_string_lossy().into_owned(),
-                _ => format!("error {code}"),
-            }
+    /// After a failure, the next call tries again.
+    pub(crate) fn get(&self, ordinal: u32, make: impl FnOnce() -> Result<T>) -> Result<&T> {
+        let Some((value, making)) = self.0.get(ordinal as usize) else {
+            return fail(format!("the CUDA device is {ordinal}, expected less than {MAX_GPUS}"));
         };
-        fail(format!("{function} failed with {name}"))
+        let _making = value.get().is_none().then(|| lock(making));
+        match value.get() {
+            Some(value) => Ok(value),
+            None => make().map(|made| value.get_or_init(|| made)),
+        }
     }
+}
+
+/// While it lives, nothing that this thread does invalidates a CUDA graph that another thread captures. In the default mode, an
+/// allocation or a wait would.
+pub struct RelaxedCapture {
+    driver: &'static Driver,
+    previous_mode: c_int,
+    _same_thread: std::marker::PhantomData<*const ()>,
+}
+
+impl RelaxedCapture {
+    pub fn new() -> Result<RelaxedCapture> {
+        let (driver, mut mode) = (Driver::get()?, CAPTURE_MODE_RELAXED);
+        // SAFETY: `mode` is writable.
+        unsafe { call!(driver, cuThreadExchangeStreamCaptureMode(&raw mut mode)) }?;
+        Ok(RelaxedCapture {
+            driver,
+            previous_mode: mode,
+            _same_thread: std::marker::PhantomData,
+        })
+    }
+}
+
+impl Drop for RelaxedCapture {
+    fn drop(&mut self) {
+        // SAFETY: the mode is writable.
+        let _ = unsafe { call!(self.driver, cuThreadExchangeStreamCaptureMode(&raw mut self.previous_mode)) };
+    }
+}
+
+/// The host memory that this process has pinned for one GPU.
+#[derive(Clone, Default)]
+pub struct Pinned {
+    pub bytes: usize,
+    /// Why some memory is pageable instead.
+    pub last_error: Option<String>,
 }
 
 /// A CUDA device with its primary context, which PyTorch, CuPy and JAX also use.
@@ -122,6 +94,8 @@ pub struct Gpu {
     pub ordinal: u32,
     /// As sysfs names it.
     pub(crate) pci_address: String,
+    pinned: Mutex<Pinned>,
+    process_id: u32,
 }
 
 impl Gpu {
@@ -133,13 +107,24 @@ impl Gpu {
     }
 
     pub fn get(ordinal: u32) -> Result<&'static Gpu> {
-        static GPUS: [OnceLock<Gpu>; MAX_GPUS] = [const { OnceLock::new() }; MAX_GPUS];
-        let Some(known) = GPUS.get(ordinal as usize) else {
-            return fail(format!("the CUDA device is {ordinal}, expected less than {MAX_GPUS}"));
-        };
-        if let Some(gpu) = known.get() {
-            return Ok(gpu);
+        let gpu = GPUS.get(ordinal, || Gpu::open(ordinal))?;
+        if gpu.is_inherited() {
+            return fail("CUDA does not work in a forked child of a process that has used it; start the child with the method 'spawn'");
         }
+        Ok(gpu)
+    }
+
+    pub(crate) fn is_inherited(&self) -> bool {
+        self.process_id != std::process::id()
+    }
+
+    /// By ordinal, for the GPUs that this process has used.
+    pub fn pinned_memory() -> Vec<(u32, Pinned)> {
+        let used = GPUS.0.iter().filter_map(|(gpu, _)| gpu.get()).filter(|gpu| !gpu.is_inherited());
+        used.map(|gpu| (gpu.ordinal, lock(&gpu.pinned).clone())).collect()
+    }
+
+    fn open(ordinal: u32) -> Result<Gpu> {
         let (driver, mut device, mut context, mut text) = (Driver::get()?, 0, 0, [0_u8; 32]);
         // SAFETY: all results are writable, and `text` has the stated size.
         unsafe {
@@ -151,31 +136,26 @@ impl Gpu {
             .unwrap_or_default()
             .to_string_lossy()
             .to_lowercase();
-        Ok(known.get_or_init(|| Gpu {
+        Ok(Gpu {
             driver,
             device,
             context,
             ordinal,
             pci_address,
-        }))
+            pinned: Mutex::default(),
+            process_id: std::process::id(),
+        })
     }
 
     /// Leaves the thread's current context and capture mode as they were.
-    fn in_context(&self, work: impl FnOnce(&Driver) -> Result<()>) -> Result<()> {
-        let (mut popped, mut mode) = (0, CAPTURE_MODE_RELAXED);
+    pub(crate) fn in_context<T>(&self, work: impl FnOnce(&Driver) -> Result<T>) -> Result<T> {
+        let (_relaxed, mut popped) = (RelaxedCapture::new()?, 0);
         // SAFETY: the context is never released.
         unsafe { call!(self.driver, cuCtxPushCurrent_v2(self.context)) }?;
-        // In the default mode, an allocation or a wait would invalidate a CUDA graph that another thread is capturing.
-        // SAFETY: `mode` is writable.
-        let relaxed = unsafe { call!(self.driver, cuThreadExchangeStreamCaptureMode(&raw mut mode)) };
         let result = work(self.driver);
-        if relaxed.is_ok() {
-            // SAFETY: `mode` is writable.
-            let _ = unsafe { call!(self.driver, cuThreadExchangeStreamCaptureMode(&raw mut mode)) };
-        }
         // SAFETY: `popped` is writable.
         let restored = unsafe { call!(self.driver, cuCtxPopCurrent_v2(&raw mut popped)) };
-        result.and(restored)
+        result.and_then(|value| restored.map(|()| value))
     }
 
     /// 0 if the driver does not know the attribute.
@@ -184,12 +164,6 @@ impl Gpu {
         // SAFETY: `value` is writable.
         let result = unsafe { call!(self.driver, cuDeviceGetAttribute(&raw mut value, attribute, self.device)) };
         if result.is_ok() { value } else { 0 }
-    }
-
-    /// Waits for the legacy default stream, which a DLPack producer has ordered after its own work.
-    pub fn wait_for_producers(&self) -> Result<()> {
-        // SAFETY: this stream exists in every context.
-        self.in_context(|driver| unsafe { call!(driver, cuStreamSynchronize(STREAM_LEGACY)) })
     }
 
     fn needs_flush(&self) -> bool {
@@ -255,59 +229,39 @@ impl Gpu {
         Ok(unsafe { OwnedFd::from_raw_fd(file) })
     }
 
+    /// Returns whether the memory is pinned. Copies also work if it is not, but more slowly.
+    ///
     /// # Safety
     /// The memory stays mapped until [`Gpu::unpin`].
-    pub(crate) unsafe fn pin(&self, start: *mut u8, length: usize) -> Result<()> {
+    pub(crate) unsafe fn pin(&self, start: *mut u8, length: usize) -> bool {
         // SAFETY: promised by the caller.
-        self.in_context(|driver| unsafe { call!(driver, cuMemHostRegister_v2(start, length, HOST_REGISTER_PORTABLE)) })
+        let result = self.in_context(|driver| unsafe { call!(driver, cuMemHostRegister_v2(start, length, HOST_REGISTER_PORTABLE)) });
+        let mut pinned = lock(&self.pinned);
+        match &result {
+            Ok(()) => pinned.bytes += length,
+            Err(error) => pinned.last_error = Some(format!("{length} bytes are pageable, because {}", error.0)),
+        }
+        result.is_ok()
     }
 
     /// # Safety
     /// The memory was pinned, and no copy of it is pending.
-    pub(crate) unsafe fn unpin(&self, start: *mut u8) {
+    pub(crate) unsafe fn unpin(&self, start: *mut u8, length: usize) {
         // SAFETY: promised by the caller.
         let _ = self.in_context(|driver| unsafe { call!(driver, cuMemHostUnregister(start)) });
-    }
-}
-
-/// A stream that neither waits for the application's kernels nor delays them.
-pub(crate) struct Stream {
-    gpu: &'static Gpu,
-    handle: usize,
-}
-
-impl Stream {
-    pub(crate) fn new(gpu: &'static Gpu) -> Result<Stream> {
-        let mut handle = 0;
-        // SAFETY: `handle` is writable.
-        gpu.in_context(|driver| unsafe { call!(driver, cuStreamCreate(&raw mut handle, STREAM_NON_BLOCKING)) })?;
-        Ok(Stream { gpu, handle })
+        lock(&self.pinned).bytes -= length;
     }
 
-    /// Starts a copy between unified addresses.
-    ///
-    /// # Safety
-    /// Both ranges stay valid, and nothing else writes them or reads the target, until [`Stream::synchronize`] returns.
-    pub(crate) unsafe fn copy(&self, target: u64, source: u64, length: usize) -> Result<()> {
-        self.gpu.in_context(|driver| {
-            // SAFETY: promised by the caller.
-            unsafe { call!(driver, cuMemcpyAsync(target, source, length, self.handle)) }
-        })
-    }
-
-    pub(crate) fn synchronize(&self) -> Result<()> {
-        self.gpu.in_context(|driver| {
-            // SAFETY: the stream exists.
-            unsafe { call!(driver, cuStreamSynchronize(self.handle)) }
-        })
-    }
-}
-
-impl Drop for Stream {
-    fn drop(&mut self) {
-        let _ = self.gpu.in_context(|driver| {
-            // SAFETY: the stream is destroyed once.
-            unsafe { call!(driver, cuStreamDestroy_v2(self.handle)) }
-        });
+    /// Whether anyone in this process has pinned the first and the last byte.
+    pub(crate) fn is_pinned(&self, bytes: &[u8]) -> bool {
+        let is_pinned = |byte: Option<&u8>| {
+            let (attribute, mut kind) = (POINTER_MEMORY_TYPE, 0);
+            let (results, address) = ([&raw mut kind], byte.map_or(0, |byte| std::ptr::from_ref(byte).addr() as u64));
+            // SAFETY: the result has the attribute's type, and the driver does not access the address.
+            let asked = self
+                .in_context(|driver| unsafe { call!(driver, cuPointerGetAttributes(1, &raw const attribute, results.as_ptr(), address)) });
+            asked.is_ok() && kind == MEMORY_TYPE_HOST
+        };
+        is_pinned(bytes.first()) && is_pinned(bytes.last())
     }
 }

@@ -16,3 +16,6 @@ impl From<FabricError> for ArenaError {
 pub(crate) fn fail<T>(message: impl Into<String>) -> Result<T> {
     Err(ArenaError(message.into()))
 }
+
+/// Runs while a wait lasts. Its error ends the wait.
+pub type Check<'a, E> = &'a dyn Fn() -> std::result::Result<(), E>;

@@ -7,28 +7,41 @@
 //!     standing      what the declines of nodes say about a rail
 //!     slot          the memory of one request, and the copies between it and the caller's buffers
 //!       endpoint      a libfabric endpoint on its own thread
-//!       memory        host and device allocations
-//!         buffer        a caller's memory
-//!           cuda          the CUDA driver, loaded at run time
+//! engine        the transfer engine of a GPU: moves bytes between it and sockets or host memory
+//!   ring          its pinned memory, which it lends in steps
+//!     memory        host and device allocations, also those of slots
+//!   copies        batches of copies, also those of slots
+//!     buffer        a caller's memory
+//!       fence         the caller's work that a transfer must follow
+//!         streams       the engine's streams and events
+//!           cuda          a GPU and its context
+//!             driver        the CUDA driver, loaded at run time
 //! access        whether a caller's memory is mapped
 //! ```
 
 mod access;
 mod buffer;
+mod copies;
 mod cuda;
+mod driver;
 mod endpoint;
+pub mod engine;
 mod error;
+mod fence;
 mod memory;
 mod nics;
 mod rail;
+mod ring;
 mod slot;
 mod standing;
+mod streams;
 
 pub use access::is_accessible;
 pub use buffer::{Buffer, BufferMut, DeviceSpan};
-pub use cuda::Gpu;
+pub use cuda::{Gpu, Pinned, RelaxedCapture};
 pub use error::ArenaError;
-pub use memory::DeviceMemory;
+pub use fence::Fence;
+pub use memory::{DeviceMemory, HostMemory};
 pub use nics::{Provider, nearest_first, open_rails};
 pub use openlake_fabric::{DECLINED_HEADER, Decline, IF_TRUSTED_HEADER};
 pub use rail::{Need, Rail, RailStats, SlotLease};

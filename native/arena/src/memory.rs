@@ -8,17 +8,19 @@ use openlake_io::blocking::prefer_huge_pages;
 const DEVICE_ALIGNMENT_BYTES: usize = 64 << 10;
 const PRIVATE: libc::c_int = libc::MAP_PRIVATE | libc::MAP_ANONYMOUS;
 
-pub(crate) struct HostMemory {
+pub struct HostMemory {
     pub(crate) address: usize,
     length: usize,
+    /// A forked child does not inherit the mapping.
+    process_id: u32,
     pinned_by: Option<&'static Gpu>,
     /// Another process may still copy to this address, so it must never be mapped again.
     pub(crate) is_abandoned: bool,
 }
 
 impl HostMemory {
-    /// With `gpu`, the memory is pinned for asynchronous copies.
-    pub(crate) fn new(length: usize, gpu: Option<&'static Gpu>) -> Result<HostMemory> {
+    /// With `gpu`, the memory is pinned for asynchronous copies if that is possible.
+    pub fn new(length: usize, gpu: Option<&'static Gpu>) -> Result<HostMemory> {
         // SAFETY: a new anonymous mapping affects no other memory.
         let start = unsafe { libc::mmap(std::ptr::null_mut(), length, libc::PROT_READ | libc::PROT_WRITE, PRIVATE, -1, 0) };
         if start == libc::MAP_FAILED {
@@ -27,6 +29,7 @@ impl HostMemory {
         let mut memory = HostMemory {
             address: start as usize,
             length,
+            process_id: std::process::id(),
             pinned_by: None,
             is_abandoned: false,
         };
@@ -36,22 +39,26 @@ impl HostMemory {
             #[cfg(target_os = "linux")]
             libc::madvise(start, length, libc::MADV_DONTFORK);
             prefer_huge_pages(std::slice::from_raw_parts_mut(start.cast(), length));
-            if let Some(gpu) = gpu {
-                gpu.pin(start.cast(), length)?;
-            }
+            memory.pinned_by = gpu.filter(|gpu| gpu.pin(start.cast(), length));
         }
-        memory.pinned_by = gpu;
         Ok(memory)
+    }
+
+    pub fn address(&self) -> usize {
+        self.address
     }
 }
 
 impl Drop for HostMemory {
     fn drop(&mut self) {
+        if self.process_id != std::process::id() {
+            return;
+        }
         let start = self.address as *mut libc::c_void;
-        // SAFETY: this value owns the mapping, and its slot has ended all copies and registrations.
+        // SAFETY: this value owns the mapping, and its owner has ended all copies and registrations.
         unsafe {
             if let Some(gpu) = self.pinned_by {
-                gpu.unpin(start.cast());
+                gpu.unpin(start.cast(), self.length);
             }
             if self.is_abandoned {
                 // Frees the pages, and makes a late copy fail.

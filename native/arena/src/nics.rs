@@ -43,7 +43,7 @@ pub fn open_rails(provider: Provider<'_>) -> Result<Vec<Rail>> {
     let allowed = if let Provider::Verbs(allowed, _) = provider { allowed } else { &[] };
     let library = Arc::new(Library::load(allowed.to_vec())?);
     let rail = |device: String, binding: Binding, slots: usize, credit_bytes: u64| {
-        Rail::new(device, Some((Arc::clone(&library), binding)), slots, credit_bytes)
+        Rail::new(device, Arc::clone(&library), binding, slots, credit_bytes)
     };
     let software = |device: String, binding: Binding| vec![rail(device, binding, SOFTWARE_SLOTS, SOFTWARE_CREDIT_BYTES)];
     let is_preferred = match provider {
@@ -90,8 +90,8 @@ pub fn nearest_first(rails: &[Rail], gpu: Option<&Gpu>) -> Vec<usize> {
     };
     // Equally near rails take turns, which spreads the ranks of a job.
     let turn = gpu.map_or(std::process::id(), |gpu| gpu.ordinal) as usize;
-    let nic = |index: &usize| match rails[*index].binding() {
-        Some(Binding::Nic(nic)) => Some(nic),
+    let nic = |index: &usize| match &rails[*index].binding {
+        Binding::Nic(nic) => Some(nic),
         _ => None,
     };
     let mut order = Affinity { numa_node, turn }.rank(0..rails.len(), nic);

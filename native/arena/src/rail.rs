@@ -1,9 +1,9 @@
 //! The arena of one NIC or provider. It lends a slot to each request, and keeps the slot registered for the next.
 
 use crate::buffer::{Buffer, BufferMut};
-use crate::cuda::Gpu;
+use crate::cuda::{Gpu, lock};
 use crate::endpoint::Endpoint;
-use crate::error::{ArenaError, Result, fail};
+use crate::error::{Result, fail};
 use crate::slot::{PROBE_BYTES, Place, Slot, Visitor};
 use crate::standing::{Obstacle, Standing, Verdict, Witness};
 use openlake_fabric::{Binding, Library, RemoteRegion};
@@ -11,7 +11,7 @@ use openlake_io::blocking::{self, TICK};
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Condvar, Mutex, PoisonError};
 
 /// The capacity of a slot is a multiple of this, as are the sizes of the client's ranges and parts.
 const SLOT_BYTES: usize = 12 << 20;
@@ -20,10 +20,6 @@ pub(crate) const SOFTWARE_SLOTS: usize = 16;
 
 /// The path into one GPU, and why the better ones are unavailable.
 type GpuPath = (Place, Vec<String>);
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
 
 /// What a request needs of its slot.
 #[derive(Clone, Copy)]
@@ -59,8 +55,8 @@ pub struct RailStats {
 
 pub struct Rail {
     pub(crate) device: String,
-    /// `None`: the slots are not registered, and only stage HTTP transfers for a GPU.
-    fabric: Option<(Arc<Library>, Binding)>,
+    library: Arc<Library>,
+    pub(crate) binding: Binding,
     max_leases: usize,
     /// Of each request.
     credit_bytes: u64,
@@ -74,10 +70,11 @@ pub struct Rail {
 }
 
 impl Rail {
-    pub(crate) fn new(device: String, fabric: Option<(Arc<Library>, Binding)>, max_leases: usize, credit_bytes: u64) -> Rail {
+    pub(crate) fn new(device: String, library: Arc<Library>, binding: Binding, max_leases: usize, credit_bytes: u64) -> Rail {
         Rail {
             device,
-            fabric,
+            library,
+            binding,
             max_leases,
             credit_bytes,
             state: Mutex::default(),
@@ -88,46 +85,37 @@ impl Rail {
         }
     }
 
-    /// Pinned host memory between a socket and a GPU.
-    pub fn for_http() -> Rail {
-        Rail::new(String::new(), None, SOFTWARE_SLOTS, 0)
-    }
-
-    pub(crate) fn binding(&self) -> Option<&Binding> {
-        self.fabric.as_ref().map(|(_, binding)| binding)
-    }
-
     /// The address of its NIC.
     pub fn address(&self) -> Option<IpAddr> {
-        match self.binding()? {
+        match &self.binding {
             Binding::Nic(nic) => Some(nic.ip()),
             _ => None,
         }
     }
 
-    fn endpoint(&self) -> Result<Option<Arc<Endpoint>>> {
-        let Some((library, binding)) = &self.fabric else { return Ok(None) };
+    fn endpoint(&self) -> Result<Arc<Endpoint>> {
         let mut state = lock(&self.state);
-        if state
+        if let Some(open) = state
             .endpoint
             .as_ref()
-            .is_none_or(|endpoint| endpoint.is_closed.load(Ordering::Relaxed))
+            .filter(|endpoint| !endpoint.is_closed.load(Ordering::Relaxed))
         {
-            state.close();
-            state.endpoint = Some(Arc::new(Endpoint::open(library, binding)?));
+            return Ok(Arc::clone(open));
         }
-        Ok(state.endpoint.clone())
+        state.close();
+        let opened = Arc::new(Endpoint::open(&self.library, &self.binding)?);
+        Ok(Arc::clone(state.endpoint.insert(opened)))
     }
 
     /// The best path into `gpu`. Only one that has passed its probe is returned.
     fn place(&self, gpu: &'static Gpu, endpoint: &Arc<Endpoint>) -> Place {
         let probe = |place: Place| -> Result<()> {
-            if !matches!(self.binding(), Some(Binding::Nic(_))) {
+            if !matches!(self.binding, Binding::Nic(_)) {
                 return fail("it needs an RDMA NIC");
             }
             gpu.check_remote_writes()?;
             // SAFETY: the endpoint is on a NIC.
-            unsafe { Slot::new(PROBE_BYTES, place, Some(gpu), Some(endpoint)) }?.probe()
+            unsafe { Slot::new(PROBE_BYTES, place, Some(gpu), endpoint) }?.probe()
         };
         let choose = || {
             let mut reasons = Vec::new();
@@ -144,12 +132,12 @@ impl Rail {
 
     /// Tests the path that a read would take, without a node.
     pub fn probe(&self, gpu: Option<&'static Gpu>) -> Result<()> {
-        let Some(endpoint) = self.endpoint()? else { return Ok(()) };
+        let endpoint = self.endpoint()?;
         if gpu.is_some_and(|gpu| self.place(gpu, &endpoint) != Place::Host) {
             return Ok(());
         }
         // SAFETY: the slot is on the host.
-        unsafe { Slot::new(PROBE_BYTES, Place::Host, gpu, Some(&endpoint)) }?.probe()
+        unsafe { Slot::new(PROBE_BYTES, Place::Host, gpu, &endpoint) }?.probe()
     }
 
     /// `None` if all slots stayed in use for one [`TICK`].
@@ -169,14 +157,14 @@ impl Rail {
             endpoint: None,
             is_exposed: false,
         };
-        lease.endpoint = self.endpoint()?;
-        lease.slot = Some(self.slot(need, lease.endpoint.as_ref())?);
+        let endpoint = lease.endpoint.insert(self.endpoint()?);
+        lease.slot = Some(self.slot(need, endpoint)?);
         Ok(Some(lease))
     }
 
-    fn slot(&self, need: Need, endpoint: Option<&Arc<Endpoint>>) -> Result<Slot> {
-        let (gpu, place) = match (need.gpu, endpoint) {
-            (Some(gpu), Some(endpoint)) if need.allows_direct => (gpu, self.place(gpu, endpoint)),
+    fn slot(&self, need: Need, endpoint: &Arc<Endpoint>) -> Result<Slot> {
+        let (gpu, place) = match need.gpu {
+            Some(gpu) if need.allows_direct => (gpu, self.place(gpu, endpoint)),
             _ => return self.slot_in(Place::Host, need, endpoint),
         };
         match self.slot_in(place, need, endpoint) {
@@ -194,12 +182,14 @@ impl Rail {
         }
     }
 
-    fn slot_in(&self, place: Place, need: Need, endpoint: Option<&Arc<Endpoint>>) -> Result<Slot> {
+    fn slot_in(&self, place: Place, need: Need, endpoint: &Arc<Endpoint>) -> Result<Slot> {
         let ordinal = |gpu: Option<&Gpu>| gpu.map(|gpu| gpu.ordinal);
-        let is_alike = |slot: &Slot| slot.place == place && ordinal(slot.gpu) == ordinal(need.gpu) && is_on(slot, endpoint);
+        let is_alike = |slot: &Slot| slot.place == place && ordinal(slot.gpu) == ordinal(need.gpu) && is_on(slot, Some(endpoint));
         let idle = {
             let mut state = lock(&self.state);
-            let index = state.idle.iter().rposition(is_alike);
+            // Replacing a small slot unpins it, which can wait for the whole GPU.
+            let fitting = state.idle.iter().rposition(|slot| is_alike(slot) && slot.capacity >= need.bytes);
+            let index = fitting.or_else(|| state.idle.iter().rposition(is_alike));
             index.map(|index| state.idle.remove(index))
         };
         if let Some(slot) = idle.filter(|slot| slot.capacity >= need.bytes) {
@@ -285,7 +275,7 @@ impl SlotLease<'_> {
 
     /// The token for the first `length` bytes. Nodes may access them until [`SlotLease::settle`].
     pub fn expose(&mut self, length: usize) -> String {
-        let registration = self.slot().registration.as_ref().expect("only an RDMA rail is exposed");
+        let registration = self.slot().registration.as_ref().expect("a slot is registered until it is revoked");
         let region = RemoteRegion {
             length: registration.remote.length.min(length as u64),
             ..registration.remote.clone()
@@ -356,13 +346,8 @@ impl SlotLease<'_> {
     }
 
     /// Copies the first `length` bytes to targets that are sorted by their offsets and disjoint. In host memory, `visit` first gets each
-    /// slice in order, to fill it or to checksum it, while the earlier slices are on their way to the GPU.
-    pub fn scatter<E: From<ArenaError>>(
-        &mut self,
-        length: usize,
-        targets: Vec<(usize, BufferMut<'_>)>,
-        visit: Visitor<'_, E>,
-    ) -> std::result::Result<(), E> {
+    /// slice in order, while the earlier slices are on their way to the GPU.
+    pub fn scatter(&mut self, length: usize, targets: Vec<(usize, BufferMut<'_>)>, visit: Visitor<'_>) -> Result<()> {
         self.slot().scatter(length, targets, visit)
     }
 

@@ -1,10 +1,12 @@
 //! The memory of one request, and the copies between it and the caller's buffers. No copy is pending when a method returns.
 
 use crate::buffer::{Buffer, BufferMut};
-use crate::cuda::{Gpu, Stream};
+use crate::copies::{Copies, Targets};
+use crate::cuda::Gpu;
 use crate::endpoint::{Endpoint, Registration};
-use crate::error::{ArenaError, Result, fail};
+use crate::error::{Result, fail};
 use crate::memory::{DeviceMemory, HostMemory};
+use crate::streams::Direction;
 use bytes::Bytes;
 use openlake_fabric::MemoryKind;
 use openlake_io::blocking;
@@ -42,13 +44,12 @@ enum Memory {
     Device(DeviceMemory),
 }
 
-/// Fills or reads the next slice of a slot in host memory.
-pub(crate) type Visitor<'a, E> = &'a mut dyn FnMut(&mut [u8]) -> std::result::Result<(), E>;
+/// Reads the next slice of a slot in host memory.
+pub(crate) type Visitor<'a> = &'a mut dyn FnMut(&[u8]);
 
 pub(crate) struct Slot {
     /// Declared first, so that it is dropped before the memory.
     pub(crate) registration: Option<Registration>,
-    stream: Option<Stream>,
     memory: Memory,
     pub(crate) capacity: usize,
     pub(crate) place: Place,
@@ -60,21 +61,19 @@ pub(crate) struct Slot {
 impl Slot {
     /// # Safety
     /// Unless `place` is the host, the endpoint's provider does not access the GPU's memory with the CPU.
-    pub(crate) unsafe fn new(capacity: usize, place: Place, gpu: Option<&'static Gpu>, endpoint: Option<&Arc<Endpoint>>) -> Result<Slot> {
+    pub(crate) unsafe fn new(capacity: usize, place: Place, gpu: Option<&'static Gpu>, endpoint: &Arc<Endpoint>) -> Result<Slot> {
         let memory = match gpu {
             Some(gpu) if place != Place::Host => Memory::Device(DeviceMemory::new(gpu, capacity)?),
             _ => Memory::Host(HostMemory::new(capacity, gpu)?),
         };
         let mut slot = Slot {
             registration: None,
-            stream: gpu.map(Stream::new).transpose()?,
             memory,
             capacity,
             place,
             gpu,
             is_verified: false,
         };
-        let Some(endpoint) = endpoint else { return Ok(slot) };
         // The registration keeps its own reference to the dma-buf.
         let exported = gpu
             .filter(|_| place == Place::DmaBuf)
@@ -104,98 +103,47 @@ impl Slot {
         }
     }
 
-    /// # Safety
-    /// As for [`Stream::copy`], until [`Slot::synchronize`]. `is_on_host` means that both ranges are.
-    unsafe fn copy(&self, target: u64, source: u64, length: usize, is_on_host: bool) -> Result<()> {
-        if is_on_host {
-            // SAFETY: promised by the caller. A slot never overlaps a buffer.
-            unsafe { std::ptr::copy_nonoverlapping(source as *const u8, target as *mut u8, length) };
-            return Ok(());
-        }
-        match &self.stream {
-            // SAFETY: promised by the caller.
-            Some(stream) => unsafe { stream.copy(target, source, length) },
-            None => fail("a buffer is on a GPU, but its slot was leased for host memory"),
-        }
-    }
-
-    fn synchronize(&self) -> Result<()> {
-        self.stream.as_ref().map_or(Ok(()), Stream::synchronize)
-    }
-
     /// Copies the first `length` bytes to the targets that they cover, which are sorted by their offsets and disjoint.
-    pub(crate) fn scatter<E: From<ArenaError>>(
-        &mut self,
-        length: usize,
-        targets: Vec<(usize, BufferMut<'_>)>,
-        visit: Visitor<'_, E>,
-    ) -> std::result::Result<(), E> {
+    pub(crate) fn scatter(&mut self, length: usize, targets: Vec<(usize, BufferMut<'_>)>, visit: Visitor<'_>) -> Result<()> {
         assert!(length <= self.capacity);
-        let started = self.start_scatter(length, targets, visit);
-        let finished = self.synchronize();
-        started?;
-        Ok(finished?)
-    }
-
-    fn start_scatter<E: From<ArenaError>>(
-        &self,
-        length: usize,
-        targets: Vec<(usize, BufferMut<'_>)>,
-        visit: Visitor<'_, E>,
-    ) -> std::result::Result<(), E> {
         let step = match &self.memory {
             Memory::Device(memory) => memory.gpu().flush_remote_writes().map(|()| self.capacity)?,
             Memory::Host(_) if self.gpu.is_some() => GPU_STEP_BYTES,
             Memory::Host(_) => HOST_STEP_BYTES,
         };
         let is_on_host = matches!(self.memory, Memory::Host(_));
-        let mut targets = targets.into_iter();
-        let mut next = targets.next();
+        let (mut targets, mut copies) = (Targets::new(targets), Copies::new(self.gpu, Direction::ToGpu)?);
         for start in (0..length).step_by(step) {
-            let end = length.min(start + step);
-            if is_on_host {
-                // SAFETY: the range is within the mapping, no node has access to it, and the pending copies read only earlier bytes.
-                visit(unsafe { std::slice::from_raw_parts_mut((self.address() as usize + start) as *mut u8, end - start) })?;
+            let (address, count) = (self.address() + start as u64, step.min(length - start));
+            // SAFETY: the range is within the slot, no node has access to it, and the copies end before this borrow of the slot does.
+            unsafe {
+                if is_on_host {
+                    visit(std::slice::from_raw_parts(address as *const u8, count));
+                }
+                copies.scatter(address, count, is_on_host, &mut targets);
             }
-            while let Some((offset, target)) = next.take_if(|(offset, _)| *offset < end) {
-                let count = target.len().min(end - offset);
-                let (first, rest) = target.split_at(count);
-                let (address, is_host_target) = match first {
-                    BufferMut::Host(bytes) => (bytes.as_mut_ptr() as u64, true),
-                    BufferMut::Device(span) => (span.address, false),
-                };
-                // SAFETY: both ranges have `count` bytes, and `scatter` synchronizes while it still borrows the target.
-                unsafe { self.copy(address, self.address() + offset as u64, count, is_on_host && is_host_target) }?;
-                next = if rest.is_empty() { targets.next() } else { Some((end, rest)) };
-            }
+            copies.start()?;
         }
-        Ok(())
+        copies.finish()
     }
 
     /// Concatenates `sources` in a slot in host memory.
     pub(crate) fn gather(&mut self, sources: &[Buffer<'_>]) -> Result<&[u8]> {
         let length: usize = sources.iter().map(Buffer::len).sum();
         assert!(length <= self.capacity && matches!(self.memory, Memory::Host(_)));
-        let mut target = self.address();
-        let started = sources.iter().filter(|source| !source.is_empty()).try_for_each(|source| {
-            let address = match source {
-                Buffer::Host(bytes) => bytes.as_ptr() as u64,
-                Buffer::Device(span) => span.address,
-            };
-            // SAFETY: the sources fit into the slot, and stay borrowed until it has synchronized.
-            let copied = unsafe { self.copy(target, address, source.len(), source.gpu().is_none()) };
-            target += source.len() as u64;
-            copied
-        });
-        started.and(self.synchronize())?;
-        // SAFETY: the range is within the mapping, and all copies have ended.
-        Ok(unsafe { std::slice::from_raw_parts(self.address() as *const u8, length) })
+        let mut copies = Copies::new(self.gpu, Direction::ToHost)?;
+        // SAFETY: the sources fit into the slot, and the copies end before it is read.
+        unsafe {
+            copies.gather([(self.address(), length)], sources);
+            copies.finish()?;
+            Ok(std::slice::from_raw_parts(self.address() as *const u8, length))
+        }
     }
 
     /// The first `length` bytes, as the GPU sees them if the slot is on one.
     pub(crate) fn read_back(&mut self, length: usize) -> Result<Vec<u8>> {
         let mut bytes = vec![0; length];
-        self.scatter::<ArenaError>(length, vec![(0, BufferMut::Host(&mut bytes))], &mut |_| Ok(()))?;
+        self.scatter(length, vec![(0, BufferMut::Host(&mut bytes))], &mut |_| {})?;
         Ok(bytes)
     }
 

@@ -57,7 +57,7 @@ impl<'a> Call<'a> {
     }
 
     /// Fails if the operation was cancelled.
-    pub(crate) fn check(&self) -> Result<()> {
+    pub fn check(&self) -> Result<()> {
         if let Some(observer) = self.observer
             && !self.is_cancelled.get()
             && blocking::now().since(self.observed_at.get()) >= TICK

@@ -15,7 +15,7 @@ use crate::stats::{Stats, reason::NETWORK_NOT_TRUSTED};
 use crate::transports::unavailable;
 use crate::write::Existing;
 use crate::{many, rdma, read, write};
-use openlake_arena::{Buffer, BufferMut, Gpu};
+use openlake_arena::{Buffer, BufferMut, Fence, Gpu};
 use std::sync::Arc;
 
 /// Threads may share a client. A forked child must create its own, and may drop the inherited one.
@@ -52,17 +52,18 @@ fn check_headers(headers: &Pairs) -> Result<()> {
         })
 }
 
-/// The buffers of one call may be on the host and on one GPU. Waits until the work that produced them has ended.
-fn await_gpu(gpus: impl Iterator<Item = Option<&'static Gpu>>) -> Result<()> {
-    let mut gpus = gpus.flatten();
-    let Some(first) = gpus.next() else { return Ok(()) };
-    if let Some(other) = gpus.find(|gpu| gpu.ordinal != first.ordinal) {
-        let (first, other) = (first.ordinal, other.ordinal);
+/// The buffers of one call may be on the host and on one GPU. Waits until the work that precedes the call has ended.
+fn await_gpu<'a>(call: &Call<'_>, buffers: impl Iterator<Item = Buffer<'a>>) -> Result<()> {
+    let fences: Vec<&Fence> = buffers.filter_map(|buffer| buffer.fence()).collect();
+    let mut ordinals = fences.iter().map(|fence| fence.gpu().ordinal);
+    if let Some(first) = ordinals.next()
+        && let Some(other) = ordinals.find(|ordinal| *ordinal != first)
+    {
         return Err(Error::invalid(format!(
             "the buffers are on CUDA devices {first} and {other}, expected one device for each call"
         )));
     }
-    Ok(first.wait_for_producers()?)
+    fences.iter().try_for_each(|fence| fence.wait(&|| call.check()))
 }
 
 fn locations(urls: &[String]) -> Result<Vec<Location<'_>>> {
@@ -115,7 +116,7 @@ impl Client {
     pub fn get_into(&self, call: &Call<'_>, url: &str, offset: u64, memory: BufferMut<'_>) -> Result<u64> {
         let location = Location::of_object(url)?;
         check_offset(offset)?;
-        await_gpu(std::iter::once(memory.gpu()))?;
+        await_gpu(call, std::iter::once(memory.shared()))?;
         self.run(call, location, |session| read::get_into(session, call, location, offset, memory))
     }
 
@@ -130,7 +131,7 @@ impl Client {
         let location = Location::of_object(url)?;
         check_header("etag", version.map_or("", |version| version.etag.as_str()))?;
         ranges.iter().try_for_each(|(offset, _)| check_offset(*offset))?;
-        await_gpu(ranges.iter().map(|(_, memory)| memory.gpu()))?;
+        await_gpu(call, ranges.iter().map(|(_, memory)| memory.shared()))?;
         self.run(call, location, |session| read::get_ranges(session, call, location, version, ranges))
     }
 
@@ -138,7 +139,7 @@ impl Client {
     pub fn put(&self, call: &Call<'_>, url: &str, slices: &[Buffer<'_>], existing: Existing, headers: &Pairs) -> Result<ObjectInfo> {
         let location = Location::of_object(url)?;
         check_headers(headers)?;
-        await_gpu(slices.iter().map(Buffer::gpu))?;
+        await_gpu(call, slices.iter().copied())?;
         self.run(call, location, |session| {
             write::put(session, call, location, slices, existing, headers)
         })
@@ -153,7 +154,7 @@ impl Client {
 
     pub fn upload_part(&self, call: &Call<'_>, (url, id): (&str, &str), number: u32, slices: &[Buffer<'_>]) -> Result<ObjectInfo> {
         let location = Location::of_object(url)?;
-        await_gpu(slices.iter().map(Buffer::gpu))?;
+        await_gpu(call, slices.iter().copied())?;
         self.run(call, location, |session| {
             write::upload_part(session, call, (location, id), number, slices)
         })

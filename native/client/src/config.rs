@@ -141,7 +141,7 @@ pub struct Config {
     pub upload_checksums: bool,
     /// Parallel requests of one operation.
     pub concurrency: usize,
-    /// `None`: with an OpenLake cluster 64, two for each node, or twice the concurrency, whichever is most.
+    /// `None`: with an OpenLake cluster, a number that grows with its nodes, the concurrency and the CPUs.
     pub max_connections: Option<usize>,
     /// The longest time without progress on a connection.
     pub timeout: Duration,

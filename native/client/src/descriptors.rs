@@ -16,6 +16,8 @@ use std::time::Duration;
 const UNLIMITED: usize = 1 << 20;
 /// With two for each node, thousands of clients fit the nodes' default limit.
 const MIN_CONNECTIONS: usize = 64;
+/// A thread of a direct transfer needs a connection to each of its holders, up to 16. With fewer, cores would be idle.
+const CONNECTIONS_PER_CPU: usize = 16;
 /// Requests leave this many connections to holders: those of one transfer with 12 + 4.
 const LEFT_FOR_HOLDERS: usize = 16;
 /// Beyond this many, half of all connections stay idle. Otherwise a transfer with another set would have to replace most of its own.
@@ -29,8 +31,14 @@ const HOLDERS_STALL: Duration = Duration::from_secs(10);
 /// The connections that a client may have to a cluster with so many `nodes`. `None` is another store, which sets its own limits, and may
 /// be so far away that many requests must be in flight.
 pub(crate) fn allowance(config: &Config, nodes: Option<usize>) -> usize {
-    let of_cluster = nodes.map(|nodes| MIN_CONNECTIONS.max(nodes.max(config.concurrency).saturating_mul(2)));
+    let of_cluster = nodes.map(|nodes| for_cluster(nodes, config.concurrency, openlake_io::available_cores()));
     config.max_connections.or(of_cluster).unwrap_or(UNLIMITED)
+}
+
+/// By default, the concurrency is twice the CPUs, and at most 32.
+fn for_cluster(nodes: usize, concurrency: usize, cpus: usize) -> usize {
+    let for_cpus = cpus.min(concurrency / 2).saturating_mul(CONNECTIONS_PER_CPU);
+    MIN_CONNECTIONS.max(nodes.max(concurrency).saturating_mul(2)).max(for_cpus)
 }
 
 #[derive(Clone, Copy)]
@@ -306,5 +314,17 @@ impl Budget {
         {
             oldest.upgrade().inspect(|connection| connection.close());
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn connections_grow_with_the_nodes_and_with_the_cpus_that_the_concurrency_can_use() {
+        let cases = [(8, 8, 2), (8, 32, 2), (8, 32, 16), (8, 32, 192), (8, 4, 192), (256, 32, 16)];
+        let allowances = cases.map(|(nodes, concurrency, cpus)| for_cluster(nodes, concurrency, cpus));
+        assert_eq!(allowances, [64, 64, 256, 256, 64, 512]);
     }
 }

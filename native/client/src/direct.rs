@@ -159,12 +159,11 @@ pub(crate) fn with_fallback<T>(
     Ok(value)
 }
 
-/// The size of the pieces of a read. Longer ones do not fit the slots of RDMA and of GPUs.
-pub(crate) fn piece_bytes(session: &Session, total_bytes: u64, is_on_host: bool) -> u64 {
+/// The size of the pieces of a read. Longer ones do not fit the slots of RDMA.
+pub(crate) fn piece_bytes(session: &Session, total_bytes: u64) -> u64 {
     let share = total_bytes / session.config.concurrency as u64 / PIECE_BYTES * PIECE_BYTES;
     let has_no_rdma = session.config.transport == Transport::Direct || session.transports.distrust(&session.config).is_some();
-    let may_be_longer = share > PIECE_BYTES && is_on_host && has_no_rdma;
-    if may_be_longer && is_offered(session, Direction::Read) {
+    if share > PIECE_BYTES && has_no_rdma && is_offered(session, Direction::Read) {
         share.min(MAX_PIECE_BYTES)
     } else {
         PIECE_BYTES

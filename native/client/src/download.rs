@@ -8,14 +8,15 @@ use crate::discovery;
 use crate::error::{Error, Kind, Result};
 use crate::holders::Direction;
 use crate::object::{Location, ObjectInfo, Verifier, check_representation, content_range, whole_length};
-use crate::pieces::{Piece, Segment};
+use crate::pieces::{Piece, Segment, fill_all};
 use crate::rdma::{self, Outcome};
 use crate::request::Request;
 use crate::response::Response;
 use crate::session::Session;
 use crate::stats::{Reason, reason::RATE_LIMITED};
-use crate::transports::{stage, wants_rdma};
-use openlake_arena::{BufferMut, SlotLease};
+use crate::transports::wants_rdma;
+use openlake_arena::BufferMut;
+use openlake_arena::engine::{self, Fill};
 use openlake_checksum::Crc64;
 use openlake_codec::Head;
 use openlake_codec::uri::encode_key;
@@ -55,7 +56,7 @@ enum Received {
 /// Where the bytes of a piece go, and whether they may come from their holders.
 struct Reception<'a, 'memory> {
     piece: &'a mut Piece<'memory>,
-    staging: Option<SlotLease<'a>>,
+    call: &'a Call<'a>,
     offers_direct: bool,
     /// Why they do not come by RDMA.
     reason: Reason,
@@ -68,8 +69,8 @@ pub(crate) fn download(session: &Arc<Session>, call: &Call<'_>, source: Source<'
         (Outcome::Fallback(reason), salvaged) => (reason, salvaged),
     };
     let has_batches = discovery::features(session, call)?.batch;
-    let mut reception = Reception::new(session, call, piece, reason)?;
-    match salvaged.map(|maps| reception.complete(session, call, maps)) {
+    let mut reception = Reception::new(call, piece, reason);
+    match salvaged.map(|maps| reception.complete(session, maps)) {
         Some(Err(error)) if error.kind == Kind::Declined => {}
         Some(result) => return result,
         None => {}
@@ -105,7 +106,7 @@ fn download_by_rdma(
     let mut salvage = |response: &mut Response<'_>, piece: &mut Piece<'_>, reason: Reason| {
         // Nothing would verify a relayed range on its own.
         if source.is_combined || response.head.get(LENGTH_HEADER).is_some() {
-            let mut reception = Reception::new(session, call, piece, reason)?;
+            let mut reception = Reception::new(call, piece, reason);
             reception.offers_direct = offers_direct;
             salvaged = Some(reception.read_get(session, source, response)?);
         }
@@ -172,7 +173,9 @@ fn download_as_batch(
         }
         reception.note_relayed(session, length);
         let mut crc = Crc64::new();
-        reception.receive(length, &mut |slice| response.fill(slice, &mut |bytes| crc.update(bytes)))?;
+        reception.receive(length, &mut |slice| {
+            response.fill(slice, &mut |bytes| crc.update(bytes)).map(|()| slice.len())
+        })?;
         batch::verify(response, &crc)?;
         session
             .counters
@@ -182,7 +185,7 @@ fn download_as_batch(
     });
     match result {
         Err(error) if batch::needs_fallback(&error) => Ok(None),
-        result => result?.map(|received| reception.complete(session, call, received)).transpose(),
+        result => result?.map(|received| reception.complete(session, received)).transpose(),
     }
 }
 
@@ -211,7 +214,7 @@ fn download_as_get(
         request = request.with_checksum_mode();
     }
     let received = session.send(call, &request, &mut |response| reception.read_get(session, source, response))?;
-    reception.complete(session, call, received)
+    reception.complete(session, received)
 }
 
 fn checked_range(head: &Head, source: Source<'_>, piece: &Piece<'_>) -> Result<(u64, ObjectInfo)> {
@@ -253,13 +256,13 @@ fn check_length(piece: &Piece<'_>, length: u64, info: &ObjectInfo) -> Result<()>
 }
 
 impl<'a, 'memory> Reception<'a, 'memory> {
-    fn new(session: &'a Session, call: &Call<'_>, piece: &'a mut Piece<'memory>, reason: Reason) -> Result<Self> {
-        Ok(Reception {
-            staging: stage(&session.transports, call, piece.gpu(), piece.length as usize)?,
+    fn new(call: &'a Call<'a>, piece: &'a mut Piece<'memory>, reason: Reason) -> Self {
+        Reception {
+            call,
             offers_direct: false,
             piece,
             reason,
-        })
+        }
     }
 
     /// Reads the response to a ranged GET.
@@ -279,7 +282,7 @@ impl<'a, 'memory> Reception<'a, 'memory> {
                 verifier.update(bytes)
             }
         };
-        self.receive(length, &mut |slice| response.fill(slice, &mut digest))?;
+        self.receive(length, &mut |slice| response.fill(slice, &mut digest).map(|()| slice.len()))?;
         // With status 200, the server has ignored the range.
         if response.head.status == 206 || length == info.size {
             response.expect_end()?;
@@ -311,34 +314,34 @@ impl<'a, 'memory> Reception<'a, 'memory> {
     }
 
     /// Reads the bytes that shard maps stand for.
-    fn complete(&mut self, session: &Session, call: &Call<'_>, received: Received) -> Result<Downloaded> {
+    fn complete(&mut self, session: &Session, received: Received) -> Result<Downloaded> {
         match received {
             Received::Bytes(downloaded) => Ok(downloaded),
             Received::Maps { info, length, maps, crc64 } => {
-                let mut body = DirectBody::new(session, call, &maps, length)?;
-                self.receive(length, &mut |slice| body.fill(slice))?;
+                let mut body = DirectBody::new(session, self.call, &maps, length)?;
+                self.receive(length, &mut |slice| body.read(slice))?;
                 body.finish(crc64, self.reason).map(|crc64| Downloaded { info, length, crc64 })
             }
         }
     }
 
     /// Passes the memory for the first `length` bytes of the piece to `fill`, in order.
-    fn receive(&mut self, length: u64, fill: &mut dyn FnMut(&mut [u8]) -> Result<()>) -> Result<()> {
-        if let Some(staging) = &mut self.staging {
-            return staging.scatter::<Error>(length as usize, self.piece.targets(), fill);
+    fn receive(&mut self, length: u64, fill: Fill<'_, Error>) -> Result<()> {
+        if let Some(gpu) = self.piece.gpu() {
+            return engine::receive(gpu, length as usize, self.piece.targets(), fill, &|| self.call.check());
         }
         let (mut left, mut gap) = (length as usize, Vec::new());
         for segment in &mut self.piece.segments {
             let memory: &mut [u8] = match segment {
                 Segment::Fill(BufferMut::Host(memory)) => memory,
-                Segment::Fill(BufferMut::Device(_)) => unreachable!("a piece on a GPU is staged"),
+                Segment::Fill(BufferMut::Device(_)) => unreachable!("a piece on a GPU passes through its ring"),
                 Segment::Skip(length) => {
                     gap.resize(*length, 0_u8);
                     &mut gap
                 }
             };
             let count = memory.len().min(left);
-            fill(&mut memory[..count])?;
+            fill_all(&mut memory[..count], fill)?;
             left -= count;
         }
         Ok(())

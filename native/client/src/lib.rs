@@ -70,7 +70,10 @@ pub use custom::{Custom, Pairs, Reply};
 pub use error::{Error, Kind, Result};
 pub use list::{Listing, Page};
 pub use object::{Allocator, ObjectInfo};
-pub use openlake_arena::{ArenaError, Buffer, BufferMut, DeviceMemory, DeviceSpan, Gpu, RailStats, is_accessible};
+pub use openlake_arena::engine::copy;
+pub use openlake_arena::{
+    ArenaError, Buffer, BufferMut, DeviceMemory, DeviceSpan, Fence, Gpu, HostMemory, RailStats, RelaxedCapture, is_accessible,
+};
 pub use openlake_checksum::{combine as combine_crc64, crc64};
 pub use openlake_tls::CaBundle;
 pub use stats::{Fallbacks, NodeStats, Stats};

@@ -1,5 +1,6 @@
 //! Divides the memory of a read or write among requests.
 
+use openlake_arena::engine::Fill;
 use openlake_arena::{Buffer, BufferMut, Gpu};
 
 /// Reads are cut at multiples of this offset, and the size of uploaded parts is a multiple of it. It is 96 blocks of 128 KiB: whole
@@ -62,6 +63,14 @@ impl Piece<'_> {
         });
         wanted.sum()
     }
+}
+
+pub(crate) fn fill_all<E>(mut memory: &mut [u8], fill: Fill<'_, E>) -> Result<(), E> {
+    while !memory.is_empty() {
+        let count = fill(memory)?;
+        memory = &mut memory[count..];
+    }
+    Ok(())
 }
 
 /// Cuts `(offset, memory)` ranges at multiples of `piece_bytes`, and joins neighbors. Ranges may overlap and come in any order.

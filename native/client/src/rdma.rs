@@ -33,12 +33,11 @@ pub(crate) enum Outcome<T> {
 }
 
 /// The failed attempts of one request. Each rail gets enough of them to be suspended, so that the request reaches the next one.
-#[derive(Default)]
-struct Declines<'a>(Vec<(&'a Rail, Obstacle)>);
+struct Declines<'a, R>(Vec<(&'a R, Obstacle)>);
 
-impl Declines<'_> {
+impl<R> Declines<'_, R> {
     /// The last obstacle, if `rail` has had all its attempts.
-    fn exhaustion(&self, rail: &Rail) -> Option<&Obstacle> {
+    fn exhaustion(&self, rail: &R) -> Option<&Obstacle> {
         let attempts = self.0.iter().filter(|(tried, _)| std::ptr::eq(*tried, rail)).count();
         self.0.last().filter(|_| attempts >= DECLINES_TO_SUSPEND).map(|(_, last)| last)
     }
@@ -75,7 +74,7 @@ fn on_rail<T>(session: &Arc<Session>, call: &Call<'_>, request: &Request<'_>, ne
 }
 
 fn on_any_rail<T>(session: &Session, call: &Call<'_>, request: &Request<'_>, need: Need, attempt: Attempt<'_, T>) -> Attempted<T> {
-    let (is_auto, mut declines) = (session.config.transport == Transport::Auto, Declines::default());
+    let (is_auto, mut declines) = (session.config.transport == Transport::Auto, Declines::<Rail>(Vec::new()));
     let access = (request.bucket, request.method);
     loop {
         let rail = match select_rail(session, need.gpu) {
@@ -225,10 +224,7 @@ pub(crate) fn get(
             is_intact = lease.verify(length as usize, is_visible, |bytes| crc64_of(&[bytes]) == expected)?;
         }
         let mut crc = Crc64::new();
-        lease.scatter::<Error>(length as usize, piece.targets(), &mut |bytes| {
-            crc.update(bytes);
-            Ok(())
-        })?;
+        lease.scatter(length as usize, piece.targets(), &mut |bytes| crc.update(bytes))?;
         if !lease.is_direct() {
             is_intact = Some(crc.finish() == expected);
         }
@@ -273,7 +269,7 @@ mod tests {
 
     #[test]
     fn each_rail_has_its_own_attempts() {
-        let (near, far, mut declines) = (Rail::for_http(), Rail::for_http(), Declines::default());
+        let (near, far, mut declines) = ("near", "far", Declines(Vec::new()));
         for rail in [&near, &far] {
             for _ in 0..DECLINES_TO_SUSPEND {
                 assert_eq!(declines.exhaustion(rail), None);

@@ -281,7 +281,7 @@ fn read_version(
         }
     }
     let total_bytes = ranges.iter().map(|(_, memory)| memory.len() as u64).sum();
-    let piece_bytes = direct::piece_bytes(session, total_bytes, ranges.iter().all(|(_, memory)| memory.gpu().is_none()));
+    let piece_bytes = direct::piece_bytes(session, total_bytes);
     for _ in 0..MAX_STARTS {
         let pieces = plan_reads(ranges, piece_bytes);
         let covered = pieces.iter().try_fold(0, |end, piece| (piece.start == end).then_some(piece.end()));

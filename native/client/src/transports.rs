@@ -25,7 +25,6 @@ pub(crate) struct Transports {
     rails: OnceLock<Availability<Vec<Rail>>>,
     /// The indices of the rails for each GPU, and for the host.
     orders: Mutex<HashMap<Option<u32>, Vec<usize>>>,
-    pub(crate) http: Rail,
     pub(crate) trust: Mutex<Trust>,
     /// The accesses for which a policy or a byte limit rules out RDMA, each with the end of that assumption.
     ruled_out: Mutex<HashMap<(String, String), (Instant, Obstacle)>>,
@@ -40,7 +39,6 @@ impl Transports {
         Transports {
             rails: OnceLock::new(),
             orders: Mutex::default(),
-            http: Rail::for_http(),
             trust: Mutex::default(),
             ruled_out: Mutex::default(),
             unavailable: Mutex::default(),
@@ -134,7 +132,6 @@ impl Transports {
     }
 
     pub(crate) fn close(&self) {
-        self.http.close();
         self.loaded().iter().for_each(Rail::close);
     }
 
@@ -176,21 +173,6 @@ pub(crate) fn wants_rdma(transport: Transport, bytes: usize) -> bool {
 pub(crate) fn unavailable(transport: Transport, reason: &str) -> Error {
     let message = format!("transport '{}' is unavailable: {reason}", transport.name());
     Error::new(Kind::Other, "TransportUnavailable", message)
-}
-
-/// Pinned host memory for an HTTP transfer to or from a GPU.
-pub(crate) fn stage<'a>(
-    transports: &'a Transports,
-    call: &Call<'_>,
-    gpu: Option<&'static Gpu>,
-    bytes: usize,
-) -> Result<Option<SlotLease<'a>>> {
-    let need = Need {
-        bytes,
-        gpu,
-        allows_direct: false,
-    };
-    gpu.map(|_| lease(call, &transports.http, need)).transpose()
 }
 
 /// Waits for a slot.

@@ -13,19 +13,19 @@ use crate::stats::{
     Reason,
     reason::{RATE_LIMITED, SMALL_TRANSFER},
 };
-use crate::transports::stage;
 use openlake_arena::Buffer;
+use openlake_arena::engine::Staged;
 use std::sync::Arc;
 
 /// Uploads `sources` with a PutObject or UploadPart request. The result has their size and, if checksums are enabled, their CRC.
 pub(crate) fn upload(session: &Arc<Session>, call: &Call<'_>, request: Request<'_>, sources: &[Buffer<'_>]) -> Result<ObjectInfo> {
-    let size: usize = sources.iter().map(Buffer::len).sum();
     let info = match rdma::put(session, call, &request, sources)? {
         Outcome::Moved(info) => info,
         Outcome::Fallback(reason) => {
-            let mut staging = stage(&session.transports, call, sources.iter().find_map(Buffer::gpu), size)?;
-            let slices: Vec<&[u8]> = match &mut staging {
-                Some(staging) => vec![staging.gather(sources)?],
+            let gpu = sources.iter().find_map(Buffer::gpu);
+            let staged = gpu.map(|gpu| Staged::new(gpu, sources, &|| call.check())).transpose()?;
+            let slices: Vec<&[u8]> = match &staged {
+                Some(staged) => staged.slices(),
                 None => sources.iter().filter_map(Buffer::host).collect(),
             };
             upload_as_body(session, call, request.instead_of_rdma(reason), &slices, reason)?

@@ -17,8 +17,6 @@ use openlake_io::blocking;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Each part from a GPU passes through pinned host memory of its size, so fewer run at once if they are large.
-const LARGE_GPU_PARTS_IN_FLIGHT: usize = 8;
 /// An abort delays the error or the Ctrl-C that caused it.
 const ABORT_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -62,13 +60,9 @@ pub(crate) fn put(
         );
     }
     let part_bytes = part_bytes(size, discovery::features(session, call)?.is_openlake);
-    let width = match part_bytes > PIECE_BYTES && slices.iter().any(|slice| slice.gpu().is_some()) {
-        true => session.config.concurrency.min(LARGE_GPU_PARTS_IN_FLIGHT),
-        false => session.config.concurrency,
-    };
     let upload_id = create(session, call, location, headers)?;
     let parts: Vec<(u32, Vec<Buffer<'_>>)> = (1..).zip(plan_parts(slices, part_bytes as usize)).collect();
-    let uploaded = call.parallel(width, parts, |call, (number, part)| {
+    let uploaded = call.parallel(session.config.concurrency, parts, |call, (number, part)| {
         upload_part(session, call, (location, &upload_id), number, &part)
     });
     let completed = uploaded.and_then(|parts| complete(session, call, (location, &upload_id), &parts, existing, &[]));

@@ -7,6 +7,8 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 const WIDE_BYTES: u64 = 32 << 20;
+/// The wide window bounds the rate, to about 7 GB/s at first. While turns wait and nothing is lost, it grows by up to this: 400 Gb/s.
+const MAX_GROWTH_BYTES: u64 = 224 << 20;
 /// The minimum retransmission timeout of TCP.
 const RETRANSMISSION: Duration = Duration::from_millis(200);
 /// After this time without a loss, the window is wide again.
@@ -24,6 +26,8 @@ pub struct Turn {
 pub struct Pacer {
     /// With the time of the last loss.
     narrow: Option<(ReceiveWindow, Instant)>,
+    /// Of the wide window, since the last loss.
+    growth_bytes: u64,
     /// Oldest first.
     counted: VecDeque<Turn>,
     turns: u64,
@@ -36,7 +40,9 @@ impl Pacer {
     pub const COUNTED_FOR: Duration = Duration::from_millis(5);
 
     fn window_bytes(&self) -> u64 {
-        self.narrow.as_ref().map_or(WIDE_BYTES, |(window, _)| window.bytes())
+        self.narrow
+            .as_ref()
+            .map_or(WIDE_BYTES + self.growth_bytes, |(window, _)| window.bytes())
     }
 
     /// The most that a turn should request, so that several overlap.
@@ -65,12 +71,13 @@ impl Pacer {
         // A slow link, slow drives and a busy client delay all turns alike.
         let is_loss = took >= RETRANSMISSION && self.usual.is_some_and(|usual| took > usual * 8);
         match &mut self.narrow {
-            None if is_loss => self.narrow = Some((ReceiveWindow::new(None), now)),
+            None if is_loss => (self.narrow, self.growth_bytes) = (Some((ReceiveWindow::new(None), now)), 0),
             Some((window, lost)) if is_loss => {
                 window.lost(now);
                 *lost = now;
             }
             Some((window, _)) => window.arrived(turn.bytes, now, in_demand),
+            None if in_demand => self.growth_bytes = MAX_GROWTH_BYTES.min(self.growth_bytes + turn.bytes),
             None => {}
         }
         if !is_loss {
@@ -91,6 +98,27 @@ mod tests {
         pacer.end(first, None, true);
         assert!(pacer.begin(now, WIDE_BYTES).is_some() && pacer.begin(now, 1).is_none());
         assert!(pacer.begin(now.after(Pacer::COUNTED_FOR), 1).is_some());
+    }
+
+    #[test]
+    fn the_wide_window_grows_only_while_turns_wait_and_starts_over_after_a_loss() {
+        let (mut pacer, mut now) = (Pacer::default(), Instant(0));
+        let mut window_after = |count, took, in_demand| {
+            for _ in 0..count {
+                let turn = pacer.begin(now, WIDE_BYTES).unwrap();
+                now = now.after(took);
+                pacer.end(turn, Some(now), in_demand);
+            }
+            now = now.after(2 * CAUTION);
+            pacer.begin(now, 0);
+            pacer.window_bytes() >> 20
+        };
+        let quick = Duration::from_millis(1);
+        let turns = [(9, quick, false), (1, quick, true), (9, quick, true), (1, RETRANSMISSION, true)];
+        assert_eq!(
+            turns.map(|(count, took, in_demand)| window_after(count, took, in_demand)),
+            [32, 64, 256, 32]
+        );
     }
 
     #[test]

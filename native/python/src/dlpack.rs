@@ -44,23 +44,23 @@ fn refuse<T>(message: impl Into<String>) -> PyResult<T> {
     Err(PyValueError::new_err(message.into()))
 }
 
-/// The address, length and CUDA device of a contiguous tensor. They are valid as long as the capsule lives.
-pub(crate) fn locate(capsule: &Bound<'_, PyCapsule>, is_written: bool) -> PyResult<(usize, usize, Option<u32>)> {
-    let tensor = if capsule.is_valid_checked(Some(c"dltensor_versioned")) {
+/// The address, length and CUDA device of some bytes.
+type Location = (usize, usize, Option<u32>);
+
+/// Where a contiguous tensor is as long as the capsule lives, and whether it may be written.
+pub(crate) fn locate(capsule: &Bound<'_, PyCapsule>) -> PyResult<(Location, bool)> {
+    let (tensor, is_writable) = if capsule.is_valid_checked(Some(c"dltensor_versioned")) {
         let pointer = capsule.pointer_checked(Some(c"dltensor_versioned"))?;
         // SAFETY: a capsule of this name holds a DLManagedTensorVersioned, whose version comes first in every revision.
         let versioned = unsafe { pointer.cast::<Versioned>().as_ref() };
         if versioned.major != 1 {
             return refuse(format!("buffer has DLPack version {}, expected 1", versioned.major));
         }
-        if is_written && versioned.flags & (READ_ONLY | IS_COPIED) != 0 {
-            return refuse("buffer is read-only, expected writable memory");
-        }
-        &versioned.tensor
+        (&versioned.tensor, versioned.flags & (READ_ONLY | IS_COPIED) == 0)
     } else {
         let pointer = capsule.pointer_checked(Some(c"dltensor"))?;
         // SAFETY: a capsule of this name holds a DLManagedTensor, which starts with its DLTensor.
-        unsafe { pointer.cast::<Tensor>().as_ref() }
+        (unsafe { pointer.cast::<Tensor>().as_ref() }, true)
     };
     let cuda_device = (tensor.device_type == CUDA_DEVICE).then_some(tensor.device_id as u32);
     if cuda_device.is_none() && !HOST_DEVICES.contains(&tensor.device_type) {
@@ -100,5 +100,5 @@ pub(crate) fn locate(capsule: &Bound<'_, PyCapsule>, is_written: bool) -> PyResu
             "buffer has {elements} elements and no memory for them, expected plain memory"
         ));
     }
-    Ok((address, length, cuda_device))
+    Ok(((address, length, cuda_device), is_writable))
 }

@@ -1,8 +1,8 @@
-//! Borrows the memory of a Python object, by the buffer protocol or from a DLPack capsule.
+//! Borrows the memory of a Python object, by the buffer protocol or as a region.
 
-use crate::dlpack;
-use crate::gpu::{GpuBuffer, open_gpu};
-use openlake_client::{Buffer, BufferMut, DeviceSpan, Gpu, is_accessible};
+use crate::gpu::{Fence, GpuBuffer};
+use crate::region::Region;
+use openlake_client::{Buffer, BufferMut, DeviceSpan, is_accessible};
 use pyo3::exceptions::PyValueError;
 use pyo3::ffi::PyObject;
 use pyo3::prelude::*;
@@ -35,17 +35,21 @@ unsafe extern "C" {
 pub(crate) struct Memory<'py> {
     address: usize,
     length: usize,
-    gpu: Option<&'static Gpu>,
+    fence: Option<Py<Fence>>,
     /// Boxed because an exporter may point into it.
     view: Option<Box<View>>,
     _owner: Bound<'py, PyAny>,
+}
+
+fn read_only() -> PyErr {
+    PyValueError::new_err("buffer is read-only, expected writable memory")
 }
 
 impl<'py> Memory<'py> {
     pub(crate) fn borrow(object: Bound<'py, PyAny>, is_written: bool) -> PyResult<Memory<'py>> {
         let memory = Memory::exported(object, is_written)?;
         // An exporter may be wrong: PyTorch, for one, calls a tensor over a read-only file writable.
-        if memory.gpu.is_none() && !is_accessible(memory.address, memory.length, is_written) {
+        if memory.fence.is_none() && !is_accessible(memory.address, memory.length, is_written) {
             let (length, access) = (memory.length, if is_written { "writable" } else { "readable" });
             return Err(PyValueError::new_err(format!(
                 "buffer has {length} bytes that are not all mapped as {access}, expected {access} memory"
@@ -55,20 +59,17 @@ impl<'py> Memory<'py> {
     }
 
     fn exported(object: Bound<'py, PyAny>, is_written: bool) -> PyResult<Memory<'py>> {
-        let located = if object.is_instance_of::<PyCapsule>() {
-            Some(dlpack::locate(object.cast::<PyCapsule>()?, is_written)?)
-        } else {
-            object.cast::<GpuBuffer>().ok().map(|buffer| buffer.get().locate())
-        };
-        if let Some((address, length, ordinal)) = located {
-            let gpu = ordinal
-                .filter(|_| length > 0)
-                .map(|ordinal| open_gpu(object.py(), ordinal))
-                .transpose()?;
+        if object.is_instance_of::<PyCapsule>() || object.is_instance_of::<GpuBuffer>() {
+            return Memory::exported(Bound::new(object.py(), Region::of(object, None)?)?.into_any(), is_written);
+        }
+        if let Ok(region) = object.cast::<Region>().map(Bound::get) {
+            if is_written && !region.is_writable {
+                return Err(read_only());
+            }
             return Ok(Memory {
-                address,
-                length,
-                gpu,
+                address: region.address,
+                length: region.nbytes,
+                fence: region.fence.as_ref().map(|fence| fence.clone_ref(object.py())),
                 view: None,
                 _owner: object,
             });
@@ -94,20 +95,20 @@ impl<'py> Memory<'py> {
         let memory = Memory {
             address: view.address as usize,
             length: view.length as usize,
-            gpu: None,
+            fence: None,
             view: Some(view),
             _owner: object,
         };
         if is_written && is_read_only {
-            return Err(PyValueError::new_err("buffer is read-only, expected writable memory"));
+            return Err(read_only());
         }
         Ok(memory)
     }
 
     fn device_span(&self) -> Option<DeviceSpan<'_>> {
         // SAFETY: the export keeps the range allocated, and only `as_target` makes it writable.
-        self.gpu
-            .map(|gpu| unsafe { DeviceSpan::new(gpu, self.address as u64, self.length) })
+        let span = |fence| unsafe { DeviceSpan::new(fence, self.address as u64, self.length) };
+        self.fence.as_ref().map(|fence| span(&fence.get().0))
     }
 
     pub(crate) fn as_source(&self) -> Buffer<'_> {

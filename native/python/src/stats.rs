@@ -1,6 +1,6 @@
 //! The counters of a client as a dictionary, which `python/openlake/_stats.py` completes.
 
-use openlake_client::{RailStats, Stats, Transport};
+use openlake_client::{Gpu, RailStats, Stats, Transport};
 use pyo3::prelude::*;
 use pyo3::types::PyDict;
 
@@ -62,6 +62,13 @@ pub(crate) fn describe(py: Python<'_>, stats: Stats, transport: Transport) -> Py
         described.set_item("last_error", node.last_error)?;
         nodes.set_item(node.name, described)?;
     }
+    let gpus = PyDict::new(py);
+    for (ordinal, pinned) in Gpu::pinned_memory() {
+        let described = PyDict::new(py);
+        described.set_item("pinned_bytes", pinned.bytes)?;
+        described.set_item("pin_error", pinned.last_error)?;
+        gpus.set_item(ordinal, described)?;
+    }
     let all = PyDict::new(py);
     all.set_item(
         "server",
@@ -71,6 +78,7 @@ pub(crate) fn describe(py: Python<'_>, stats: Stats, transport: Transport) -> Py
     all.set_item("fallbacks", stats.fallbacks)?;
     all.set_item("unavailable", unavailable)?;
     all.set_item("devices", devices)?;
+    all.set_item("gpus", gpus)?;
     all.set_item("gpu_direct_bytes", stats.gpu_direct_bytes)?;
     all.set_item("unverified_bytes", stats.unverified_bytes)?;
     all.set_item("requests", stats.requests)?;

@@ -1,7 +1,8 @@
 /* A stand-in for libcuda.so.1 that enforces the rules of the CUDA driver API and of GPUDirect RDMA.
  *
  * - The CPU cannot access a tensor: its address is unmapped, and its bytes are elsewhere.
- * - A copy or a kernel runs only when its stream is synchronized.
+ * - A copy or a kernel runs only when something waits for it, and the first query of an event or a stream finds it unfinished.
+ * - A test can hold a stream, as a long kernel would. Streams and events that depend on it then stay unfinished.
  * - A remote write lands at the allocation's address, and the GPU sees it only after a flush, unless the device orders writes.
  * - Memory that is registered with a NIC cannot be freed.
  * - A call that breaks a rule fails, and is counted as a violation.
@@ -17,26 +18,31 @@
 
 enum { NEEDS_FLUSH, ORDERS_WRITES, NO_GPUDIRECT, CANNOT_FLUSH, LOSES_WRITES, DEVICES };
 enum { TENSOR = 1, ALLOCATION, PINNED };
-enum { OUT_OF_MEMORY = 2, CAPTURE_MODE_RELAXED = 2, GPU_PAGE_BYTES = 65536 };
-enum { LEGACY_STREAM = 1, MAX_RANGES = 4096, MAX_STREAMS = 65536, CONTEXT_BASE = 1000 };
+enum { OUT_OF_MEMORY = 2, NOT_READY = 600, CAPTURE_MODE_RELAXED = 2, GPU_PAGE_BYTES = 65536 };
+enum { LEGACY_STREAM = 1, MAX_RANGES = 4096, MAX_STREAMS = 65536, MAX_EVENTS = 65536, CONTEXT_BASE = 1000 };
 
 typedef struct { int kind, device, sync_memops, registrations; char *address, *seen; size_t length; } Range;
-/* Without a source it is a kernel that sets the bytes to `value`. */
-typedef struct Work { char *target; const char *source; size_t length; int value; struct Work *next; } Work;
+/* The moment at which a stream has finished so much work. */
+typedef struct { struct Stream *stream; size_t position; int was_queried; } Event;
+/* Without a source it is a kernel that sets the bytes to `value`. It begins after `awaited`, if that has a stream. */
+typedef struct Work { char *target; const char *source; size_t length; int value; Event awaited; struct Work *next; } Work;
 /* The content of a dma-buf file. */
 typedef struct { char *address; size_t length; } Export;
-typedef struct { int exists, device; Work *first; } Stream;
+typedef struct Stream { int exists, device, is_held, is_capturing; size_t queued, finished; Work *first; Event idle; } Stream;
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static Range ranges[MAX_RANGES];
 /* The first DEVICES are the legacy streams. */
 static Stream streams[MAX_STREAMS];
-static size_t stream_count = DEVICES;
+static Event events[MAX_EVENTS];
+static size_t stream_count = DEVICES, event_count;
 static int is_initialized;
 static __thread int contexts[8], depth, capture_mode;
-int violations, pending, copies, pageable_copies, flushes, allocations;
+int violations, pending, copies, pageable_copies, flushes, allocations, unpins, handles, blocked_queries;
+/* Calls that start copies, and the length of the longest copy. */
+int submissions, longest_copy;
 /* Set by tests. `is_capturing`: another thread captures a graph in the global mode. */
-int is_capturing, is_full, is_losing_writes;
+int is_capturing, is_full, is_losing_writes, cannot_pin;
 
 static void unlock(int *unused) { (void)unused; pthread_mutex_unlock(&mutex); }
 #define LOCK __attribute__((cleanup(unlock), unused)) int held = pthread_mutex_lock(&mutex)
@@ -69,15 +75,28 @@ static void enqueue(Stream *stream, Work work) {
   Work **last = &stream->first;
   while (*last) last = &(*last)->next;
   *(*last = malloc(sizeof work)) = work;
+  stream->queued++;
   pending++;
 }
 
-static void drain(Stream *stream) {
-  for (Work *work; (work = stream->first); free(work), pending--) {
+static Event end_of(Stream *stream) { return (Event){stream, stream->queued, 0}; }
+
+/* Runs the work before an event, and returns whether none of it is held. */
+static int reach(Event event) {
+  for (Stream *stream = event.stream; stream && stream->finished < event.position; stream->finished++, pending--) {
+    Work *work = stream->first;
+    if (stream->is_held || !reach(work->awaited)) return 0;
     if (work->source) memcpy(work->target, work->source, work->length);
-    else memset(work->target, work->value, work->length);
+    else if (work->target) memset(work->target, work->value, work->length);
     stream->first = work->next;
+    free(work);
   }
+  return 1;
+}
+
+static int query(Event *event) {
+  if (!event->was_queried++ && event->stream && event->stream->finished < event->position) return NOT_READY;
+  return reach(*event) ? 0 : (blocked_queries++, NOT_READY);
 }
 
 static int is_in_use(Range *range) {
@@ -89,10 +108,17 @@ static int is_in_use(Range *range) {
   return 0;
 }
 
-static Stream *stream_of(size_t handle) {
+static Stream *stream_on(int device, size_t handle) {
   size_t index = handle - 16;
-  if (handle == LEGACY_STREAM) return &streams[CURRENT];
-  return index < stream_count && streams[index].exists && streams[index].device == CURRENT ? &streams[index] : NULL;
+  if (handle <= LEGACY_STREAM) return streams[device].device = device, &streams[device];
+  return index < stream_count && streams[index].exists && streams[index].device == device ? &streams[index] : NULL;
+}
+
+static Stream *stream_of(size_t handle) { return stream_on(CURRENT, handle); }
+
+static size_t new_stream(int device) {
+  streams[stream_count] = (Stream){.exists = 1, .device = device};
+  return 16 + stream_count++;
 }
 
 int cuInit(unsigned flags) { LOCK; REQUIRE(flags == 0); is_initialized = 1; return 0; }
@@ -157,6 +183,7 @@ int cuMemFree_v2(char *address) {
 int cuMemHostRegister_v2(char *address, size_t length, unsigned flags) {
   OUTSIDE_CAPTURE;
   REQUIRE(flags < 16 && length > 0 && !find(address) && !find(address + length - 1));
+  if (cannot_pin) return OUT_OF_MEMORY;
   add(PINNED, CURRENT, address, address, length);
   allocations++;
   return 0;
@@ -167,6 +194,15 @@ int cuMemHostUnregister(char *address) {
   Range *range = find(address);
   REQUIRE(range && range->kind == PINNED && range->address == address && !is_in_use(range));
   range->kind = 0;
+  unpins++;
+  return 0;
+}
+
+int cuPointerGetAttributes(unsigned count, int *attributes, unsigned **values, char *address) {
+  IN_CONTEXT;
+  Range *range = find(address);
+  REQUIRE(count == 1 && attributes[0] == 2);
+  *values[0] = !range ? 0 : range->kind == PINNED ? 1 : 2;
   return 0;
 }
 
@@ -192,38 +228,82 @@ int cuMemGetHandleForAddressRange(int *file, char *address, size_t length, int t
 int cuStreamCreate(size_t *handle, unsigned flags) {
   IN_CONTEXT;
   REQUIRE(flags == 1 && stream_count < MAX_STREAMS);
-  streams[stream_count] = (Stream){1, CURRENT, NULL};
-  *handle = 16 + stream_count++;
+  *handle = new_stream(CURRENT);
+  handles++;
   return 0;
 }
 
-int cuStreamDestroy_v2(size_t handle) {
-  IN_CONTEXT;
-  Stream *stream = stream_of(handle);
-  REQUIRE(stream && handle != LEGACY_STREAM && !stream->first);
-  stream->exists = 0;
-  return 0;
-}
-
+/* It would spin, and ignore Ctrl-C, for as long as the stream is held. */
 int cuStreamSynchronize(size_t handle) {
   OUTSIDE_CAPTURE;
   Stream *stream = stream_of(handle);
+  REQUIRE(stream && reach(end_of(stream)));
+  return 0;
+}
+
+int cuStreamQuery(size_t handle) {
+  OUTSIDE_CAPTURE;
+  Stream *stream = stream_of(handle);
+  REQUIRE(stream && !stream->is_capturing);
+  if (stream->idle.position != stream->queued) stream->idle = end_of(stream);
+  return query(&stream->idle);
+}
+
+int cuStreamIsCapturing(size_t handle, int *status) {
+  IN_CONTEXT;
+  Stream *stream = stream_of(handle);
   REQUIRE(stream);
-  drain(stream);
+  *status = stream->is_capturing;
+  return 0;
+}
+
+int cuEventCreate(Event **event, unsigned flags) {
+  IN_CONTEXT;
+  REQUIRE(flags < 8 && event_count < MAX_EVENTS);
+  *event = &events[event_count++];
+  handles++;
+  return 0;
+}
+
+int cuEventRecord(Event *event, size_t handle) {
+  IN_CONTEXT;
+  Stream *stream = stream_of(handle);
+  REQUIRE(stream && !stream->is_capturing && (!event->stream || event->stream->device == CURRENT));
+  *event = end_of(stream);
+  return 0;
+}
+
+int cuEventQuery(Event *event) { OUTSIDE_CAPTURE; return query(event); }
+
+static int start_copy(char *target, char *source, size_t length, size_t handle) {
+  Stream *stream = stream_of(handle);
+  Range *to = find(target), *from = find(source);
+  REQUIRE(stream && length > 0 && fits(to, target, length) && fits(from, source, length));
+  enqueue(stream, (Work){.target = as_seen(to, target), .source = as_seen(from, source), .length = length});
+  copies++;
+  if (length > (size_t)longest_copy) longest_copy = length;
+  if (!to || !from) {
+    pageable_copies++;
+    REQUIRE(reach(end_of(stream)));
+  }
   return 0;
 }
 
 int cuMemcpyAsync(char *target, char *source, size_t length, size_t handle) {
   IN_CONTEXT;
-  Stream *stream = stream_of(handle);
-  Range *to = find(target), *from = find(source);
-  REQUIRE(stream && fits(to, target, length) && fits(from, source, length));
-  enqueue(stream, (Work){as_seen(to, target), as_seen(from, source), length, 0, NULL});
-  copies++;
-  if (!to || !from) {
-    pageable_copies++;
-    drain(stream);
-  }
+  submissions++;
+  return start_copy(target, source, length, handle);
+}
+
+/* As in CUDA 12.8. `attributes` begins with the order in which the sources are accessed. */
+int cuMemcpyBatchAsync(char **targets, char **sources, size_t *lengths, size_t count, int *attributes, size_t *firsts, size_t sets,
+                       size_t *failed, size_t handle) {
+  IN_CONTEXT;
+  REQUIRE(handle > LEGACY_STREAM && count > 0 && sets == 1 && firsts[0] == 0 && attributes[0] == 1);
+  submissions++;
+  /* A batch has no order. */
+  for (*failed = count; (*failed)--;)
+    if (start_copy(targets[*failed], sources[*failed], lengths[*failed], handle)) return 1;
   return 0;
 }
 
@@ -271,8 +351,32 @@ char *tensor_new(int device, size_t length) {
 
 char *tensor_bytes(char *address) { LOCK; return find(address)->seen; }
 
-void tensor_fill_on_legacy_stream(char *address, int value) {
+/* The application's streams. */
+size_t stream_new(int device) { LOCK; return new_stream(device); }
+
+void stream_set(int device, size_t handle, int is_held, int is_capturing) {
+  LOCK;
+  Stream *stream = stream_on(device, handle);
+  if (is_held && !stream->is_held) enqueue(stream, (Work){});
+  stream->is_held = is_held;
+  stream->is_capturing = is_capturing;
+}
+
+void stream_wait(int device, size_t handle, size_t other) {
+  LOCK;
+  enqueue(stream_on(device, handle), (Work){.awaited = end_of(stream_on(device, other))});
+}
+
+int stream_finish(int device, size_t handle) { LOCK; return reach(end_of(stream_on(device, handle))); }
+
+void finish_all_streams(void) {
+  LOCK;
+  for (size_t index = 0; index < stream_count; index++) streams[index].is_held = 0;
+  for (size_t index = 0; index < stream_count; index++) reach(end_of(&streams[index]));
+}
+
+void tensor_fill(char *address, int value, size_t handle) {
   LOCK;
   Range *range = find(address);
-  enqueue(&streams[range->device], (Work){range->seen, NULL, range->length, value, NULL});
+  enqueue(stream_on(range->device, handle), (Work){.target = range->seen, .length = range->length, .value = value});
 }

@@ -1,7 +1,9 @@
-"""Builds and loads the stand-in for the CUDA driver, and makes DLPack tensors on its devices."""
+"""Builds and loads the stand-in for the CUDA driver, and makes streams and DLPack tensors on its devices."""
 
+import contextlib
 import ctypes
 import subprocess
+import threading
 from pathlib import Path
 
 NEEDS_FLUSH, ORDERS_WRITES, NO_GPUDIRECT, CANNOT_FLUSH, LOSES_WRITES = range(5)
@@ -11,6 +13,8 @@ _new_capsule = ctypes.PYFUNCTYPE(ctypes.py_object, ctypes.c_void_p, ctypes.c_cha
 _NAME = b"dltensor"
 # Nor does it own its structure.
 _kept = []
+_DEFAULT_STREAM = 1
+_current = threading.local()
 
 
 def compile_library(path, source, *options):
@@ -40,9 +44,44 @@ class Cuda(StandIn):
     def __init__(self, path):
         super().__init__(path)
         self.library.tensor_new.restype = self.library.tensor_bytes.restype = ctypes.c_void_p
+        self.library.stream_new.restype = ctypes.c_size_t
 
     def assert_rules_kept(self):
         assert (self.count("violations"), self.count("pending"), self.library.thread_is_untouched()) == (0, 0, 1)
+
+
+class Stream:
+    """Within `with`, it is the current one of this thread."""
+
+    def __init__(self, cuda, device, is_default=False):
+        self._library, self._device = cuda.library, device
+        self.handle = _DEFAULT_STREAM if is_default else self._library.stream_new(device)
+
+    def __enter__(self):
+        _current.handle = self.handle
+        return self
+
+    def __exit__(self, *exception):
+        _current.handle = _DEFAULT_STREAM
+
+    def set(self, is_held=False, is_capturing=False):
+        self._library.stream_set(self._device, ctypes.c_size_t(self.handle), is_held, is_capturing)
+
+    @contextlib.contextmanager
+    def held(self):
+        """As by a long kernel."""
+        self.set(is_held=True)
+        try:
+            yield self
+        finally:
+            self.set()
+
+    def can_finish(self):
+        return bool(self._library.stream_finish(self._device, ctypes.c_size_t(self.handle)))
+
+
+def current_stream():
+    return getattr(_current, "handle", _DEFAULT_STREAM)
 
 
 class _ManagedTensor(ctypes.Structure):
@@ -77,10 +116,16 @@ class Tensor:
         return (2, self._device)
 
     def __dlpack__(self, *, stream=None):
-        if stream == 1 and self._kernel_value is not None:
-            self._library.tensor_fill_on_legacy_stream(self._address, self._kernel_value)
+        if self._kernel_value is not None:
+            self.fill(self._kernel_value)
             self._kernel_value = None
+        if (stream or _DEFAULT_STREAM) != current_stream():
+            self._library.stream_wait(self._device, ctypes.c_size_t(stream or _DEFAULT_STREAM), ctypes.c_size_t(current_stream()))
         return _new_capsule(ctypes.addressof(self._managed), _NAME, None)
+
+    def fill(self, value):
+        """Launches a kernel on the current stream."""
+        self._library.tensor_fill(self._address, value, ctypes.c_size_t(current_stream()))
 
     def content(self):
         return ctypes.string_at(self._library.tensor_bytes(self._address), self._size)

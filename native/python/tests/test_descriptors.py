@@ -15,6 +15,8 @@ from openlake import Client, OpenLakeError
 
 MIB = 1 << 20
 DATA = random.Random(9).randbytes(13 * MIB)
+# With a concurrency of at most 32: docs/reference/client-limits.md.
+ALLOWED_CONNECTIONS = max(64, 16 * min(16, len(os.sched_getaffinity(0))))
 
 
 def count_sockets():
@@ -60,7 +62,8 @@ def test_clients_share_half_of_the_limit(origin, bucket_url):
 
 
 @pytest.mark.parametrize("proxy", ["openlake"], indirect=True)
-def test_each_client_has_its_own_bound(proxy, proxied, origin, bucket_url):
+def test_each_client_has_its_own_bound(proxy, origin, bucket_url):
+    proxied = Client("http", endpoint_url=proxy.url, concurrency=8, timeout_seconds=3600)
     url, released = origin.put_from(f"{bucket_url}/object", b"data").url, threading.Event()
     proxy.before = lambda exchange: released.wait()
     with Client("http") as _unused, ThreadPoolExecutor(100) as threads:

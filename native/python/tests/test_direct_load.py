@@ -7,10 +7,12 @@ from pathlib import Path
 
 import botocore.session
 from local_cluster import RESOURCE, LocalCluster, options_of, wait_until
-from test_descriptors import connected, count_sockets
+from test_descriptors import ALLOWED_CONNECTIONS, connected, count_sockets
 
 MIB = 1 << 20
 DATA = random.Random(4).randbytes(8 * MIB) * 12
+_DRIVES = ", ".join(f"d{number}" for number in range(16))
+WIDE_SET = {"count": (4, 1), "names": ("[d0]", f"[{_DRIVES}]"), "setSize": (4, 16), "parity": (2, 4), "memory": ("256Mi", "2Gi")}
 
 
 @contextlib.contextmanager
@@ -56,10 +58,8 @@ def test_no_core_does_most_of_the_work_of_a_drive(new_folder):
         assert max(write, read) < 0.6
 
 
-def test_a_client_of_a_wide_set_keeps_to_64_connections(new_folder):
-    names = ", ".join(f"d{number}" for number in range(16))
-    shape = {"count": (4, 1), "names": ("[d0]", f"[{names}]"), "setSize": (4, 16), "parity": (2, 4), "memory": ("256Mi", "2Gi")}
-    with cluster_with(new_folder(), **shape) as (_, client, before), ThreadPoolExecutor(4) as threads:
+def test_a_client_of_a_wide_set_keeps_to_its_connections(new_folder):
+    with cluster_with(new_folder(), **WIDE_SET) as (_, client, before), ThreadPoolExecutor(4) as threads:
         counts = []
 
         def copy(number):
@@ -73,4 +73,4 @@ def test_a_client_of_a_wide_set_keeps_to_64_connections(new_folder):
         direct = client.stats()["transports"]["direct"]
         assert direct["sent_bytes"] == direct["received_bytes"] == 4 * len(DATA)
         print(f"at most {max(counts)} connections at once, {client.stats()['connections']} in all")
-        assert max(counts) <= 64
+        assert max(counts) <= ALLOWED_CONNECTIONS

@@ -15,7 +15,7 @@ from timing import step
 from training_loop import TrainingLoop
 
 import openlake.torch
-from openlake.torch import StorageReader, StorageWriter
+from openlake.torch import BackgroundStager, StorageReader, StorageWriter
 
 _URL = f"{BUCKET}/saved/"
 _LAYERS = sized(8, 1)
@@ -83,7 +83,8 @@ def training() -> None:
         return {"storage_writer": StorageWriter(_URL, client=client, progress=False)}
 
     def recipe() -> dict[str, object]:
-        return {**default(), "async_stager": openlake.torch.BackgroundStager()}
+        writer = StorageWriter(_URL, client=client, progress=False)
+        return {"storage_writer": writer, "async_stager": BackgroundStager(writer)}
 
     def our_reader() -> StorageReader:
         return StorageReader(_URL, client=client, progress=False)

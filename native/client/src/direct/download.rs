@@ -8,6 +8,7 @@ use crate::connection::Watch;
 use crate::descriptors::{Permit, Purpose};
 use crate::error::{Error, Kind, Result};
 use crate::holders::{Direction, Paced};
+use crate::pieces::fill_all;
 use crate::session::Session;
 use crate::stats::Reason;
 use openlake_checksum::{combine, crc64};
@@ -89,29 +90,37 @@ impl<'a> DirectBody<'a> {
     }
 
     /// Fills `target` with the next bytes.
-    pub(crate) fn fill(&mut self, mut target: &mut [u8]) -> Result<()> {
-        while !target.is_empty() {
-            if self.unread.is_empty() {
-                let map = self
-                    .maps
-                    .front()
-                    .ok_or_else(|| Error::malformed("the shard maps are shorter than the range"))?;
-                let length = map.span.stripe_length(self.next_stripe) as usize;
-                if let Some(stripe) = target.split_off_mut(..length) {
-                    self.read_stripe(stripe)?;
-                    continue;
-                }
-                let mut buffer = std::mem::take(&mut self.buffer);
-                buffer.resize(length, 0);
-                self.read_stripe(&mut buffer)?;
-                (self.buffer, self.unread) = (buffer, 0..length);
+    pub(crate) fn fill(&mut self, target: &mut [u8]) -> Result<()> {
+        fill_all(target, &mut |rest| self.read(rest))
+    }
+
+    /// Fills the beginning of `target`, and returns the count. It ends with the last stripe that fits, so that no byte is copied. Only a
+    /// target that is shorter than a stripe gets a part of one.
+    pub(crate) fn read(&mut self, target: &mut [u8]) -> Result<usize> {
+        if self.unread.is_empty() {
+            let mut filled = 0;
+            while let Some(stripe) = self.next_length().and_then(|length| target.get_mut(filled..filled + length)) {
+                self.read_stripe(stripe)?;
+                filled += stripe.len();
             }
-            let count = target.len().min(self.unread.len());
-            let filled = target.split_off_mut(..count).unwrap_or_default();
-            filled.copy_from_slice(&self.buffer[self.unread.start..][..count]);
-            self.unread.start += count;
+            if filled > 0 {
+                return Ok(filled);
+            }
+            let length = self.next_length();
+            let length = length.ok_or_else(|| Error::malformed("the shard maps are shorter than the range"))?;
+            let mut buffer = std::mem::take(&mut self.buffer);
+            buffer.resize(length, 0);
+            self.read_stripe(&mut buffer)?;
+            (self.buffer, self.unread) = (buffer, 0..length);
         }
-        Ok(())
+        let count = target.len().min(self.unread.len());
+        target[..count].copy_from_slice(&self.buffer[self.unread.start..][..count]);
+        self.unread.start += count;
+        Ok(count)
+    }
+
+    fn next_length(&self) -> Option<usize> {
+        self.maps.front().map(|map| map.span.stripe_length(self.next_stripe) as usize)
     }
 
     /// Counts the bytes, all of which were read, and returns their CRC-64/NVME. `expected`: that CRC, if the object has it.

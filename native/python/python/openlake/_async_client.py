@@ -8,12 +8,13 @@ import contextvars
 import functools
 import inspect
 import os
+import sys
 import threading
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Concatenate, ParamSpec, TypeVar
 
-from ._buffers import Buffer, export, export_all
+from ._buffers import export, export_all, export_ranges
 from ._client import Client, ObjectInfo
 from ._engine import cancellation
 
@@ -23,30 +24,43 @@ R = TypeVar("R")
 _THREADS = 64
 
 
-def _export_ranges(ranges: Iterable[tuple[int, Buffer]]) -> builtins.list[tuple[int, object]]:
-    return [(offset, export(buffer)) for offset, buffer in ranges]
-
-
 def _awaitable(
     method: Callable[Concatenate[Client, P], R], **exporters: Callable[[Any], object]
 ) -> Callable[Concatenate[AsyncClient, P], Coroutine[Any, Any, R]]:
     """With the signature of a method of Client, and the description of its arguments.
 
-    `exporters` are for the arguments that hold buffers. They run on the caller's thread, because only that has its GPU and its stream.
+    `exporters` are for the arguments that hold buffers. They run in the call itself: when its task begins, another stream may be current.
     """
     name, arguments = method.__name__, (inspect.getdoc(method) or "").partition("Args:")[2]
     signature = inspect.signature(method)
 
-    @functools.wraps(method, ("__name__", "__annotations__"))
-    async def call(self: AsyncClient, /, *positional: P.args, **options: P.kwargs) -> R:
+    async def run(self: AsyncClient, given: inspect.BoundArguments, failure: Exception | None) -> R:
+        if failure is not None:
+            raise failure
         bound: Callable[..., R] = getattr(self.client, name)
-        given = signature.bind(self.client, *positional, **options)
-        for parameter, exporter in exporters.items():
-            given.arguments[parameter] = exporter(given.arguments[parameter])
         return await self._run(bound, *given.args[1:], **given.kwargs)
 
-    call.__qualname__, call.__doc__ = f"AsyncClient.{name}", f"As `Client.{name}`.\n\nArgs:{arguments}"
-    return call
+    @functools.wraps(method, ("__name__", "__annotations__"))
+    def call(self: AsyncClient, /, *positional: P.args, **options: P.kwargs) -> Coroutine[Any, Any, R]:
+        given = signature.bind(self.client, *positional, **options)
+        try:
+            for parameter, exporter in exporters.items():
+                given.arguments[parameter] = exporter(given.arguments[parameter])
+        except Exception as error:
+            # Like every other error, so that `gather` can return it.
+            return run(self, given, error)
+        return run(self, given, None)
+
+    @functools.wraps(call)
+    async def call_without_buffers(self: AsyncClient, /, *positional: P.args, **options: P.kwargs) -> R:
+        return await call(self, *positional, **options)
+
+    chosen = call if exporters else call_without_buffers
+    chosen.__qualname__, chosen.__doc__ = f"AsyncClient.{name}", f"As `Client.{name}`.\n\nArgs:{arguments}"
+    run.__qualname__ = chosen.__qualname__
+    if sys.version_info >= (3, 12):
+        inspect.markcoroutinefunction(chosen)
+    return chosen
 
 
 class AsyncClient:
@@ -108,7 +122,7 @@ class AsyncClient:
 
     get = _awaitable(Client.get)
     get_into = _awaitable(Client.get_into, buffer=export)
-    get_ranges_into = _awaitable(Client.get_ranges_into, ranges=_export_ranges)
+    get_ranges_into = _awaitable(Client.get_ranges_into, ranges=export_ranges)
     put_from = _awaitable(Client.put_from, buffer=export_all)
     upload_file = _awaitable(Client.upload_file)
     download_file = _awaitable(Client.download_file)

@@ -1,11 +1,16 @@
-"""Recognizes buffers, and exports them in a form that the extension module can borrow."""
+"""Recognizes buffers, and exports them in a form that the extension module can borrow.
+
+A transfer of GPU memory follows the stream that was current at its export. So a buffer is exported on the caller's thread, during the
+caller's call, and only the result goes to other threads or tasks. Exporting that again changes nothing.
+"""
 
 import re
 import sys
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import Any, NoReturn, TypeAlias
 
 from ._errors import failed
+from ._native import Fence, Region
 
 Buffer: TypeAlias = Any
 """Contiguous memory with the buffer protocol or DLPack. No static type covers both on every supported Python."""
@@ -13,23 +18,74 @@ Buffer: TypeAlias = Any
 # The DLPack device types kDLCPU, kDLCUDAHost and kDLROCMHost.
 _HOST_DEVICES = (1, 3, 11)
 _CUDA_DEVICE = 2
-# The producer orders this stream after its pending work, and the extension module waits for it.
-_LEGACY_DEFAULT_STREAM = 1
 # In a format of the buffer protocol: the names of fields, and the codes of objects, strings, pointers and functions. Zf is complex.
 _FIELD_NAME = re.compile(":[^:]*:")
 _POINTER = re.compile("[Oz&X]|Z(?![efdg])")
 
 
-def export(buffer: Buffer) -> object:
-    """The buffer itself, or its DLPack capsule."""
-    torch = sys.modules.get("torch")
-    if torch is not None and isinstance(buffer, getattr(torch, "Tensor", ())):
-        return _export_tensor(buffer)
-    # NumPy has both protocols, and exports more of its dtypes as a buffer.
-    if not hasattr(buffer, "__dlpack__") or hasattr(buffer, "__array_interface__"):
-        _refuse_pointers(buffer)
-        return buffer
-    return _capsule(buffer, **_stream_options(buffer))
+class _Export:
+    """Of the buffers of one call, which share a fence for each GPU."""
+
+    def __init__(self) -> None:
+        self._of_torch: dict[object, Fence | None] = {}
+        self._of_producers: dict[int, Fence] = {}
+
+    def __call__(self, buffer: Buffer) -> object:
+        if isinstance(buffer, Region):
+            return buffer
+        torch = sys.modules.get("torch")
+        if torch is not None and isinstance(buffer, getattr(torch, "Tensor", ())):
+            return self._tensor(buffer)
+        # NumPy has both protocols, and exports more of its dtypes as a buffer.
+        if not hasattr(buffer, "__dlpack__") or hasattr(buffer, "__array_interface__"):
+            _refuse_pointers(buffer)
+            return buffer
+        return self._dlpack(buffer)
+
+    def _tensor(self, tensor: Any) -> Region:
+        """Without DLPack, which costs more than the transfer of a small tensor, and makes one stream of the GPU wait for another."""
+        check_tensor(tensor)
+        device = tensor.device
+        if not (device.type == "cpu" or is_nvidia(device)):
+            raise _unsupported(tensor, str(device))
+        if not tensor.is_contiguous():
+            raise ValueError("buffer is strided, expected contiguous memory in row-major order")
+        if device not in self._of_torch:
+            self._of_torch[device] = fence_of(device)
+        return region_of(tensor, self._of_torch[device])
+
+    def _dlpack(self, buffer: Buffer) -> Region:
+        device_type, device_id = buffer.__dlpack_device__()
+        if device_type in _HOST_DEVICES:
+            return Region.of(_capsule(buffer), None)
+        if device_type != _CUDA_DEVICE:
+            raise _unsupported(buffer, f"device {device_id} of DLPack type {int(device_type)}")
+        if device_id not in self._of_producers:
+            self._of_producers[device_id] = Fence(device_id, None)
+        fence = self._of_producers[device_id]
+        return Region.of(_capsule(buffer, stream=fence.stream), fence)
+
+
+def _unsupported(buffer: Buffer, where: str) -> OSError:
+    return failed(f"buffer is a {type(buffer).__name__} on {where}, expected host memory or a CUDA device", "UnsupportedDevice")
+
+
+def is_nvidia(device: Any) -> bool:
+    """PyTorch also calls the GPUs of AMD "cuda"."""
+    return device.type == "cuda" and sys.modules["torch"].version.hip is None
+
+
+def fence_of(device: Any) -> Fence | None:
+    """After the work that PyTorch's current stream has now, if the device is an NVIDIA GPU."""
+    if not is_nvidia(device):
+        return None
+    stream = sys.modules["torch"].cuda.current_stream(device)
+    return Fence(stream.device_index, stream.cuda_stream)
+
+
+def region_of(tensor: Any, fence: Fence | None) -> Region:
+    """The bytes of a contiguous tensor that is known to pass `check_tensor`. It keeps the storage, even if the tensor gets another."""
+    return Region(tensor.untyped_storage(), tensor.data_ptr(), tensor.nbytes, fence)
 
 
 def check_tensor(tensor: Any) -> None:
@@ -62,19 +118,6 @@ def check_tensor(tensor: Any) -> None:
         refuse(f"that needs {end} bytes of a storage of {size_bytes}")
 
 
-def _export_tensor(tensor: Any) -> object:
-    check_tensor(tensor)
-    # PyTorch refuses to export a parameter. The detached tensor also keeps the storage if the caller's gets another during the call.
-    tensor = tensor.detach()
-    # `__dlpack_device__` would ask CUDA whether the memory is pinned, which fails in a forked child of a process that uses a GPU.
-    if tensor.device.type == "cpu":
-        return _capsule(tensor)
-    options = _stream_options(tensor)
-    # PyTorch exports a CUDA tensor only while its device is the current one.
-    with sys.modules["torch"].cuda.device(tensor.device.index):
-        return _capsule(tensor, **options)
-
-
 def _refuse_pointers(buffer: Buffer) -> None:
     """NumPy and ctypes export pointers like any bytes, and overwriting them crashes the interpreter."""
     if getattr(getattr(buffer, "dtype", None), "hasobject", False):
@@ -89,17 +132,7 @@ def _refuse_pointers(buffer: Buffer) -> None:
         raise ValueError(f"buffer has the format {layout!r}, which contains pointers, expected plain memory")
 
 
-def _stream_options(buffer: Buffer) -> dict[str, int]:
-    device_type, device_id = buffer.__dlpack_device__()
-    if device_type in _HOST_DEVICES:
-        return {}
-    if device_type != _CUDA_DEVICE:
-        where = f"device {device_id} of DLPack type {int(device_type)}"
-        raise failed(f"buffer is a {type(buffer).__name__} on {where}, expected host memory or a CUDA device", "UnsupportedDevice")
-    return {"stream": _LEGACY_DEFAULT_STREAM}
-
-
-def _capsule(buffer: Buffer, **options: int) -> object:
+def _capsule(buffer: Buffer, **options: int | None) -> object:
     try:
         try:
             return buffer.__dlpack__(max_version=(1, 0), **options)
@@ -110,6 +143,17 @@ def _capsule(buffer: Buffer, **options: int) -> object:
         raise ValueError(f"buffer is a {type(buffer).__name__} that cannot be exported, expected plain memory ({error})") from error
 
 
+def export(buffer: Buffer) -> object:
+    """The buffer itself, or its region."""
+    return _Export()(buffer)
+
+
+def export_ranges(ranges: Iterable[tuple[int, Buffer]]) -> list[tuple[int, object]]:
+    # A generator may launch kernels, which the fence must follow.
+    listed, export_one = list(ranges), _Export()
+    return [(offset, export_one(buffer)) for offset, buffer in listed]
+
+
 def export_all(data: Buffer | Sequence[Buffer]) -> list[object]:
     """Exports one buffer, or each of a sequence."""
     if isinstance(data, Sequence) and not isinstance(data, str | range):
@@ -117,5 +161,5 @@ def export_all(data: Buffer | Sequence[Buffer]) -> list[object]:
             # bytes and arrays are sequences too.
             memoryview(data).release()  # type: ignore[arg-type, unused-ignore]
         except TypeError:
-            return [export(buffer) for buffer in data]
+            return list(map(_Export(), list(data)))
     return [export(data)]

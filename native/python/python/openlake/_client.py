@@ -13,7 +13,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Literal, overload
 
 from . import _links
-from ._buffers import Buffer, export, export_all
+from ._buffers import Buffer, export, export_all, export_ranges
 from ._empty_folders import empty_parents, forget_parents
 from ._engine import Engine, KnownNodes, Progress
 from ._local_files import download_file, upload_file
@@ -181,7 +181,7 @@ class Client:
             progress: Called with each number of newly completed bytes.
         """
         url, version = (obj.url, (_byte_count("size", obj.size), obj.etag, obj.version_id)) if isinstance(obj, ObjectInfo) else (obj, None)
-        exported = [(_byte_count("offset", offset), export(buffer)) for offset, buffer in ranges]
+        exported = export_ranges((_byte_count("offset", offset), buffer) for offset, buffer in ranges)
         engine = self._engine()
         read = engine.native.get_ranges_into(engine.start(_checked(progress)), url, version, exported)
         return None if read is None else ObjectInfo(url, *read)

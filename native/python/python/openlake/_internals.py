@@ -87,17 +87,18 @@ PACKAGES = {
         ("5.27",),
         (_LOOP, _HOOKS, "_pretrained_weights.py"),
         {
-            "transformers.core_model_loading": "revert_weight_conversion",
+            "transformers.core_model_loading": "dot_natural_key revert_weight_conversion",
             # It is replaced only during a save.
             "transformers.modeling_utils": "safe_save_file",
             "transformers.trainer": "Trainer.num_examples Trainer.evaluation_loop",
         },
         {
             **{f"transformers.models.auto.{name}_auto": "*.from_pretrained" for name in _AUTO},
-            **{f"transformers.{name}": _BOTH for name in (*_BASES, "modeling_utils", "models.rag.tokenization_rag")},
+            **{f"transformers.{name}": _BOTH for name in (*_BASES, "models.rag.tokenization_rag")},
             "transformers.configuration_utils": f"{_BOTH} *.get_config_dict",
             "transformers.dynamic_module_utils": "get_cached_module_file",
             "transformers.integrations.peft": "*.load_adapter",
+            "transformers.modeling_utils": f"{_BOTH} PreTrainedModel._load_pretrained_model",
             "transformers.pipelines": "find_adapter_config_file",
             "transformers.pipelines.base": "*.save_pretrained",
             "transformers.tokenization_utils_base": f"{_BOTH} *.save_vocabulary",

@@ -1,6 +1,7 @@
 """The local folder from which transformers or PEFT loads an object, and which the object may read for as long as it lives."""
 
 import contextlib
+import importlib
 import mmap
 import multiprocessing.util
 import os
@@ -19,8 +20,11 @@ from ._local_io import local_path
 from ._model_files import CONFIG_NAME, WEIGHTS_FIELD, files_in_index, model_prefix, parse_config, read_local
 from ._model_listing import list_model
 from ._model_mirror import download, folder_name, indexed_files, versioned_folder
+from ._streamed_weights import StreamedFiles, can_stream, offering
+from ._threads import in_parallel
 from .torch._exchange import read_together
 from .torch._group import Ranks
+from .torch._header import Header, read_header
 from .torch._shards import INDEX_SUFFIX, find_files, if_visible
 from .torch._transfer import Read, Stored
 
@@ -84,7 +88,7 @@ class PretrainedFolder:
     """A temporary folder, which stays until this process ends unless the load fails.
 
     Weights are anonymous memory under their names, and only during the load. Layers that are offloaded to a disk read them later, so
-    in that case they are files.
+    in that case they are files. If transformers streams them, they hold only their headers.
     """
 
     def __init__(self, client: Client, url: str, subfolder: str | None, options: Mapping[str, Any], progress: bool) -> None:
@@ -153,20 +157,57 @@ class PretrainedFolder:
         download(self._client, self._listing.files, [name for name in names if name not in weights], self.path)
 
     @contextlib.contextmanager
-    def holding(self, weights: Mapping[str, ObjectInfo], ranks: Ranks | None = None) -> Iterator[None]:
-        """Links the name of each file to anonymous memory, which transformers maps as it would the page cache."""
+    def holding(self, weights: Mapping[str, ObjectInfo], ranks: Ranks | None = None, may_stream: bool = False) -> Iterator[None]:
+        """Links the name of each file to anonymous memory, which transformers maps as it would the page cache.
+
+        `may_stream`: the weights are those of a model, and the block runs only the code of transformers and PEFT.
+        """
+        is_streamed = may_stream and ranks is None and not self._is_on_disk and self._can_stream()
+        names = [name for name in weights if name.endswith(".safetensors") and name not in _ADAPTER_NAMES] if is_streamed else []
+        streamed = {name: weights[name] for name in names}
         try:
             if ranks is not None:
                 ranks.check("the model's files", [f"{info.url} with the ETag {info.etag}" for info in weights.values()])
             for name, info in weights.items():
                 self._create(local_path(self.path, name), info.size)
-            self._fill(weights, ranks)
-            yield
+            self._fill({name: info for name, info in weights.items() if name not in streamed}, ranks)
+            with offering(self._with_headers(streamed)) if streamed else contextlib.nullcontext():
+                yield
         finally:
             for path in list(self._descriptors):
                 os.close(self._descriptors.pop(path))
                 with contextlib.suppress(FileNotFoundError):
                     os.unlink(path)
+
+    def _can_stream(self) -> bool:
+        """Not for the code of a model itself or of another package, which may open the files."""
+        from transformers.models.auto.configuration_auto import CONFIG_MAPPING_NAMES
+
+        is_built_in = parse_config(read_local(self.path, CONFIG_NAME)).get("model_type") in list(CONFIG_MAPPING_NAMES)
+        has_code = self._options.get("trust_remote_code") is not False and any(name.endswith(".py") for name in os.listdir(self.path))
+        # Importing the models installs the hook.
+        importlib.import_module("transformers.modeling_utils")
+        return is_built_in and not has_code and not self._options.get("disable_mmap") and can_stream()
+
+    def _with_headers(self, weights: Mapping[str, ObjectInfo]) -> StreamedFiles:
+        """transformers reads the dtypes and the metadata before it builds the model."""
+        infos = {os.path.join(self.path, name): info for name, info in weights.items()}
+
+        def write_header(path: str) -> Header:
+            header = read_header(self._client, infos[path])
+            with mmap.mmap(self._descriptors[path], header.data_offset) as memory:
+                self._client.get_ranges_into(header.source, [(0, memory)])
+            return header
+
+        def prepare(is_needed: bool) -> None:
+            if is_needed:
+                self._fill(weights, None)
+            else:
+                for path in infos:
+                    os.ftruncate(self._descriptors[path], 0)
+
+        headers = dict(zip(infos, in_parallel(write_header, list(infos)), strict=True))
+        return StreamedFiles(self._client, self.prefix, headers, self._progress, prepare)
 
     def _fill(self, weights: Mapping[str, ObjectInfo], ranks: Ranks | None) -> None:
         def read(name: str, info: ObjectInfo) -> Read:

@@ -16,6 +16,7 @@ from ._internals import PACKAGES, check, check_module, owners_of, warn_of_missin
 from ._local_twins import check_save
 from ._model_files import CONFIG_NAME, parse_config, read_local
 from ._object_info import is_url
+from ._streamed_weights import streaming
 
 _MODULES = dict.fromkeys(module for name in ("transformers", "peft") for module in (name, *PACKAGES[name].read, *PACKAGES[name].patched))
 _NAME_PARAMETERS = ("pretrained_model_name_or_path", "pretrained_model_name", "model_id", "peft_model_id")
@@ -188,6 +189,10 @@ def install(
             _patch_method(owner, name, *inherited[name])
         elif name == "load_adapter":
             setattr(owner, name, _redirected(original, load_adapter))
+        elif name == "_load_pretrained_model":
+            # Before transformers 5, it is a class method that takes no slices.
+            if isinstance(original, staticmethod):
+                setattr(owner, name, staticmethod(streaming(original.__func__)))
         elif isinstance(original, classmethod):
             # An argument can name a file in a bucket even if the folder is local or on the Hub.
             load = _redirected(_preceded(original.__func__, lambda _, options: fetch_files(options)), from_pretrained)

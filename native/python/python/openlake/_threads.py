@@ -1,11 +1,13 @@
 """Threads that call the client on behalf of a caller, and that end with it: by Ctrl-C, by a failure, or by its own cancellation."""
 
+import contextvars
+import functools
 import os
 import sys
 import threading
 from collections import deque
 from collections.abc import Callable, Collection, Generator, Iterable, Sequence
-from concurrent.futures import FIRST_EXCEPTION, CancelledError, Future, ThreadPoolExecutor, wait
+from concurrent.futures import FIRST_COMPLETED, FIRST_EXCEPTION, CancelledError, Future, ThreadPoolExecutor, wait
 from typing import Any, TypeVar
 
 from ._engine import cancellation
@@ -20,47 +22,42 @@ _SIGNAL_CHECK_SECONDS = 0.05
 spare = threading.local()
 
 
-def thread_initializer(devices: Iterable[Any] | None = None) -> Callable[[], None]:
-    """Gives another thread these devices of PyTorch, by default the caller's GPU, with the caller's streams.
+def thread_initializer() -> Callable[[], None]:
+    """Gives another thread the caller's GPU.
 
-    A new thread has GPU 0 and the default streams. PyTorch returns to a thread's device after a call for another one, even after freeing
-    an event or pinned memory, which can create a CUDA context there. It also reuses a freed tensor's memory on the stream that allocated
-    it, without waiting for the kernels of other streams.
+    A new thread has GPU 0. PyTorch returns to a thread's device after a call for another one, even after freeing an event or pinned
+    memory, which can create a CUDA context there.
     """
     cuda: Any = getattr(sys.modules.get("torch"), "cuda", None)
-    gpus = _current_gpus(cuda) if devices is None else [device for device in dict.fromkeys(devices) if device.type == "cuda"]
-    streams = [cuda.current_stream(gpu) for gpu in gpus]
-
-    def select() -> None:
-        for stream in streams:
-            cuda.set_device(stream.device)
-            cuda.set_stream(stream)
-
-    return select
-
-
-def _current_gpus(cuda: Any) -> list[int]:
-    """Empty if the process has no memory there. The caller may itself have GPU 0 only by default, and selecting it creates a context."""
-    if cuda is None or not cuda.is_initialized():
-        return []
-    gpu = cuda.current_device()
-    return [gpu] if cuda.memory_reserved(gpu) else []
+    gpu = cuda.current_device() if cuda is not None and cuda.is_initialized() else None
+    # The caller may itself have GPU 0 only by default, and selecting it creates a context.
+    if gpu is None or not cuda.memory_reserved(gpu):
+        return lambda: None
+    return functools.partial(cuda.set_device, gpu)
 
 
 class Workers:
     """After `cancel`, no call can touch a buffer any more. A forked child has none of the threads, and must not use them."""
 
-    def __init__(self, threads: int, initializer: Callable[[], object] | None = None) -> None:
+    def __init__(self, threads: int) -> None:
         self._pid = os.getpid()
         self._cancelled, self._changed, self._running = threading.Event(), threading.Condition(), set[int]()
-        self._pool = ThreadPoolExecutor(threads, "openlake-worker", initializer)
+        self._pool = ThreadPoolExecutor(threads, "openlake-worker")
 
     @property
     def is_inherited(self) -> bool:
         return self._pid != os.getpid()
 
     def submit(self, function: Callable[..., R], *arguments: object) -> Future[R]:
-        return self._pool.submit(self._call, function, *arguments)
+        try:
+            return self._pool.submit(self._call, function, *arguments)
+        except RuntimeError as error:
+            if "interpreter shutdown" not in str(error):
+                raise
+        # The main thread has ended, and the interpreter waits for this one, as for an asynchronous save.
+        finished = Future[R]()
+        finished.set_result(contextvars.copy_context().run(self._call, function, *arguments))
+        return finished
 
     def _call(self, function: Callable[..., R], *arguments: object) -> R:
         with self._changed:
@@ -109,20 +106,23 @@ def wait_for(futures: Collection[Future[Any]]) -> None:
             future.result()
 
 
-def result_of(future: Future[R]) -> R:
-    if not future.done():
-        wait_for([future])
+def result_of(future: Future[R], others: Iterable[Future[Any]] = ()) -> R:
+    """While it waits, it also raises the failure of one of the others."""
+    pending = set() if future.done() else {future, *others}
+    while future in pending:
+        check_cancellation()
+        done, pending = wait(pending, _SIGNAL_CHECK_SECONDS, FIRST_COMPLETED)
+        for each in done:
+            each.result()
     return future.result()
 
 
-def in_parallel(
-    function: Callable[[T], R], items: Sequence[T], threads: int = 4, initializer: Callable[[], object] | None = None
-) -> list[R]:
+def in_parallel(function: Callable[[T], R], items: Sequence[T], threads: int = 4) -> list[R]:
     """The first failure, or Ctrl-C, cancels all calls. It is raised when none of them can touch a buffer any more."""
     if len(items) < 2:
         return [function(item) for item in items]
     # A future for each item would cost as much as writing a small file.
-    workers, remaining, results = Workers(threads, initializer), enumerate(list(items)), dict[int, R]()
+    workers, remaining, results = Workers(threads), enumerate(list(items)), dict[int, R]()
 
     def work() -> None:
         spare.buffers = []

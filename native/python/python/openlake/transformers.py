@@ -74,7 +74,9 @@ def _is_offloaded(loaded: Any) -> bool:
     return isinstance(model, torch.nn.Module) and "disk" in (getattr(model, "hf_device_map", None) or {}).values()
 
 
-def _load(load: Callable[[str], Any], kind: str, url: str, given: Client | None, progress: bool, options: dict[str, Any]) -> Any:
+def _load(
+    load: Callable[[str], Any], kind: str, url: str, given: Client | None, progress: bool, options: dict[str, Any], may_stream: bool = False
+) -> Any:
     """`kind` says which weights `load` reads: those of a "model", an "adapter", an "adapter and base", or "none"."""
     with contextlib.ExitStack() as together:
         ranks, prefix = together.enter_context(joined(options.pop("group", None))), model_prefix(url)
@@ -87,7 +89,7 @@ def _load(load: Callable[[str], Any], kind: str, url: str, given: Client | None,
 
         previous, _CLIENTS[prefix] = _CLIENTS.get(prefix), given
         try:
-            return _load_in_folder(load_alone, kind, url, given, progress, options, ranks)
+            return _load_in_folder(load_alone, kind, url, given, progress, options, ranks, may_stream)
         except BaseException:
             # Objects that were loaded earlier still need theirs.
             _CLIENTS[prefix] = previous
@@ -120,7 +122,14 @@ def _cached(client: Client, url: str, subfolder: str | None, cache_dir: Any) -> 
 
 
 def _load_in_folder(
-    load: Callable[[str], Any], kind: str, url: str, given: Client | None, progress: bool, options: dict[str, Any], ranks: Ranks | None
+    load: Callable[[str], Any],
+    kind: str,
+    url: str,
+    given: Client | None,
+    progress: bool,
+    options: dict[str, Any],
+    ranks: Ranks | None,
+    may_stream: bool,
 ) -> Any:
     client, subfolder, urls = client_or_default(given), options.pop("subfolder", None), {}
     adapter_subfolder = None
@@ -169,7 +178,7 @@ def _load_in_folder(
             if read_local(model.path, CONFIG_NAME) == invalid_content(CONFIG_NAME):
                 raise SafetensorsError(f"{model.prefix} has no whole model: a save is replacing it, or was interrupted")
             model.download_side_weights(weights := model.model_files())
-            held.enter_context(model.holding(weights, ranks))
+            held.enter_context(model.holding(weights, ranks, may_stream))
         loaded = load(own.path)
         if model is not None and _is_offloaded(loaded):
             model.keep_weights()
@@ -192,7 +201,9 @@ def _from_pretrained(
         return _load(lambda folder: method(model, folder, *rest, **options), "adapter", url, client, progress, options)
     has_weights = hasattr(cls, "_model_mapping") or hasattr(cls, "state_dict")
     kind = "adapter and base" if hasattr(cls, "_target_peft_class") else "model" if has_weights else "none"
-    return _load(lambda folder: method(folder, *arguments, **options), kind, url, client, progress, options)
+    # A class with a method of its own may open the files.
+    may_stream = getattr(method, "__module__", "").startswith(("transformers.", "peft."))
+    return _load(lambda folder: method(folder, *arguments, **options), kind, url, client, progress, options, may_stream)
 
 
 def _load_adapter(method: Any, url: str, arguments: tuple[Any, ...], client: Client | None, progress: bool, options: dict[str, Any]) -> Any:

@@ -21,8 +21,8 @@ HERE = Path(__file__).resolve().parent
 ROOT, TESTS = HERE.parents[3], "native/python/tests"
 # The fixtures of a release start clusters with these.
 LINKED = ("crds", "helm", "node_modules", "operator")
-# Those of 0.3.0 would pass for a libfabric that another library has loaded.
-TODAYS_FIXTURES = ("nic_stand_in.py", "nic_stand_in.c")
+# The NICs of 0.3.0 would pass for a libfabric that another library has loaded, and the CUDA drivers of all releases lack events.
+TODAYS_FIXTURES = ("nic_stand_in.py", "nic_stand_in.c", "cuda_stand_in.py", "cuda_stand_in.c")
 EXAMPLES = "torch/test_manual_examples.py"
 # It compares the repository's own files, and never runs the package.
 OF_THE_REPOSITORY = "test_reference.py"

@@ -129,13 +129,13 @@ def test_a_second_ctrl_c_waits_for_the_threads_too(sigint):
     assert finished
 
 
-def test_a_staged_copy_is_complete_before_its_thread_returns(prefix, monkeypatch):
+def test_a_staged_copy_is_complete_before_the_call_returns(prefix, monkeypatch):
     save_file({"a": torch.ones(4, 4)}, prefix + "file")
     events = []
     monkeypatch.setattr(_transfer, "copy_into", lambda target, source: events.append(("copy", target.data_ptr())))
     monkeypatch.setattr(_transfer, "synchronize", lambda tensors: events.extend(("wait", each.data_ptr()) for each in tensors))
     address = load_file(prefix + "file", slices={"a": Chunk(1, 0, 2)})["a"].data_ptr()
-    assert events == [("wait", address), ("copy", address), ("wait", address)]
+    assert events == [("copy", address), ("wait", address)]
 
 
 @pytest.mark.parametrize("view", [lambda tensor: tensor, torch.t, torch.conj], ids=["contiguous", "transposed", "conjugate"])

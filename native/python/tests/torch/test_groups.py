@@ -232,17 +232,17 @@ def test_any_cut_of_a_tensor_fills_any_block():
 def test_without_a_group_ranks_start_at_different_files(prefix, monkeypatch):
     class Stopping(Client):
         def get_ranges_into(self, source, ranges, **options):
-            if isinstance(ranges[0][1], torch.Tensor):
-                requested.add(source.url)
+            if not isinstance(ranges[0][1], bytearray):
+                requested.setdefault(os.environ["RANK"], source.url)
                 raise InterruptedError
             return super().get_ranges_into(source, ranges, **options)
 
     names = [f"t{number:02}" for number in range(16)]
     save_file({name: torch.ones(4) for name in names}, prefix, max_shard_bytes=1)
     monkeypatch.setenv("WORLD_SIZE", "2")
-    # One thread, so that the first failure precedes all other requests.
-    monkeypatch.setattr("openlake.torch._transfer.in_parallel", lambda function, items, **_: list(map(function, items)))
-    requested = set()
+    # One thread, so that the requests are in order.
+    monkeypatch.setattr("openlake.torch._transfer._THREADS", 1)
+    requested = {}
     for rank in range(2):
         monkeypatch.setenv("RANK", str(rank))
         with pytest.raises(InterruptedError):
@@ -250,4 +250,4 @@ def test_without_a_group_ranks_start_at_different_files(prefix, monkeypatch):
         assert list(dict(iter_tensors(prefix))) == names
         streamed = _load.iter_as_engines(Client(), [prefix], lambda _: True, in_any_order=True)
         assert list(dict(streamed)) == names[8 * rank :] + names[: 8 * rank]
-    assert len(requested) == 2
+    assert len(set(requested.values())) == 2

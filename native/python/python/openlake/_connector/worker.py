@@ -3,7 +3,7 @@
 import logging
 import time
 from collections import deque
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
@@ -26,7 +26,7 @@ _log = logging.getLogger("openlake")
 
 # Of the keys and the objects. Engines with different formats share nothing.
 _FORMAT = 2
-# A GPU needs this much free memory during a copy, or that of one chunk. It is far less than the activations of a step.
+# Of one staging buffer, unless a chunk is larger.
 _MAX_BATCH_BYTES = 128 << 20
 # In each direction. They only wait for the threads of BlockStore.
 _PARALLEL_BATCHES = 16
@@ -87,6 +87,10 @@ class WorkerSide:
         for name, limit in limits.items():
             if limit < self._chunk_bytes:
                 raise ValueError(f"{name} is {limit}, expected at least the {self._chunk_bytes} bytes of a chunk")
+        spare = self._cache.spare_bytes(self._config.cache_config.gpu_memory_utilization)
+        if (total := sum(limits.values())) > spare:
+            limits = {name: max(int(limit * spare / total), self._chunk_bytes) for name, limit in limits.items()}
+            _log.warning("the GPU has little spare memory, so the limits are %s. Lower --gpu-memory-utilization to raise them", limits)
         self._max_load_chunks, self._max_save_chunks = (limit // self._chunk_bytes for limit in limits.values())
         self._batch_chunks = max(min(_MAX_BATCH_BYTES // self._chunk_bytes, self._max_load_chunks), 1)
 
@@ -190,22 +194,22 @@ class WorkerSide:
             while loading.waiting:
                 if (room := room - len(loading.waiting[0].keys)) < 0:
                     return
+                try:
+                    staging = self._cache.new_staging(len(loading.waiting[0].keys) * self._chunk_blocks)
+                except torch.OutOfMemoryError as error:
+                    # The next step tries again, until the load's timeout.
+                    _log.warning("no memory to load a part of the KV cache: %s", error)
+                    return
                 batch = loading.waiting.popleft()
-                staging = self._cache.new_staging(len(batch.keys) * self._chunk_blocks)
-                flags = self._downloads.submit(self._store.load, self._names(batch.keys), self._chunks(staging))
+                flags = self._downloads.submit(self._store.load, self._names(batch.keys), self._cache.targets(staging, self._chunk_bytes))
                 loading.started.append((batch, staging, _Transfer(batch.keys, flags)))
 
     def _start_upload(self, saves: list[Save]) -> int:
         keys, missing = [save.key for save in saves], self._names([save.key for save in saves if save.is_missing])
-        staging, wait_for_copy = self._cache.gather([block_id for save in saves for block_id in save.block_ids])
-        flags = self._uploads.submit(self._upload, self._names(keys), self._chunks(staging), missing, wait_for_copy)
+        staging = self._cache.gather([block_id for save in saves for block_id in save.block_ids])
+        flags = self._uploads.submit(self._store.store, self._names(keys), self._cache.sources(staging, self._chunk_bytes), missing=missing)
         self._saving.append(_Transfer(keys, flags))
         return len(keys)
-
-    def _upload(self, names: list[str], chunks: list[list[Any]], missing: list[str], wait_for_copy: Callable[[], None]) -> list[bool]:
-        """Runs in another thread."""
-        wait_for_copy()
-        return self._store.store(names, chunks, missing=missing)
 
     def _collect_saves(self) -> None:
         for transfer in [transfer for transfer in self._saving if transfer.flags.done()]:
@@ -220,7 +224,3 @@ class WorkerSide:
 
     def _names(self, keys: list[str]) -> list[str]:
         return [self._rank.object_name(key) for key in keys]
-
-    def _chunks(self, staging: torch.Tensor) -> list[list[Any]]:
-        """Each keeps the staging buffer alive."""
-        return [[chunk] for chunk in staging.view(-1, self._chunk_bytes).numpy()]

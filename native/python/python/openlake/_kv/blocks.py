@@ -7,14 +7,13 @@ import os
 import threading
 import time
 from collections import Counter
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any, NoReturn, TypeVar
 
-from .._buffers import Buffer
+from .._buffers import Buffer, export_all
 from .._client import Client
 from .._errors import OpenLakeError
-from .._threads import thread_initializer
 
 _log = logging.getLogger("openlake")
 _Result = TypeVar("_Result")
@@ -153,7 +152,7 @@ class BlockStore:
             keys: The names of the blocks below `url`.
             blocks: For each key, the buffers to fill.
         """
-        return self._parallel(self._state().readers, self._load, zip(_checked(keys), blocks, strict=True))
+        return self._parallel(self._state().readers, self._load, self._exported(zip(_checked(keys), blocks, strict=True)))
 
     def store(self, keys: Sequence[str], blocks: Sequence[Sequence[Buffer]], *, missing: Collection[str] = ()) -> list[bool]:
         """Uploads in parallel those blocks that the bucket lacks. Engines that share a prompt would otherwise each write it.
@@ -167,7 +166,7 @@ class BlockStore:
         # The bucket counts each lookup, so repeating the engine's would double the misses in its hit ratio.
         unknown = [key for key in keys if key not in self._missed and key not in missing]
         found = {key for key, is_hit in zip(unknown, self.exists(unknown), strict=True) if is_hit}
-        stored = iter(self._parallel(self._state().writers, self._store, (pair for pair in pairs if pair[0] not in found)))
+        stored = iter(self._parallel(self._state().writers, self._store, self._exported(pair for pair in pairs if pair[0] not in found)))
         return [key in found or next(stored) for key in keys]
 
     def delete(self, keys: Sequence[str]) -> list[bool]:
@@ -250,13 +249,18 @@ class BlockStore:
         self.client.delete(self._prefix + key)
         return True
 
-    def _parallel(self, pool: ThreadPoolExecutor, operation: Callable[..., bool], calls: Iterable[tuple[object, ...]]) -> list[bool]:
-        # For each batch, because a store may be older than its caller's choice of a GPU or a stream.
-        select_device = thread_initializer()
+    def _exported(self, pairs: Iterable[tuple[str, Sequence[Buffer]]]) -> Iterator[tuple[object, ...] | None]:
+        """On the caller's thread, whose streams the transfers must follow. None for a block with an invalid buffer."""
+        for key, block in list(pairs):
+            try:
+                yield key, export_all(block)
+            except Exception as error:
+                self._report(error)
+                yield None
 
+    def _parallel(self, pool: ThreadPoolExecutor, operation: Callable[..., bool], calls: Iterable[tuple[object, ...] | None]) -> list[bool]:
         def attempt(arguments: tuple[object, ...]) -> bool:
             try:
-                select_device()
                 return self.is_available() and operation(*arguments)
             except Exception as error:
                 self._report(error)
@@ -265,7 +269,7 @@ class BlockStore:
         futures: list[Future[bool] | None] = []
         for arguments in list(calls):
             try:
-                futures.append(pool.submit(attempt, arguments))
+                futures.append(None if arguments is None else pool.submit(attempt, arguments))
             except RuntimeError:
                 # The store is closed, or the interpreter is exiting.
                 futures.append(None)

@@ -1,15 +1,17 @@
 """PyTorch on OpenLake: safetensors models, distributed checkpoints and datasets. The manual is docs/operating/pytorch.md."""
 
 from ._checkpoint_reader import StorageReader
-from ._checkpoint_writer import StorageWriter, delete_checkpoint, delete_incomplete
+from ._checkpoint_writer import BackgroundStager, StorageWriter, delete_checkpoint, delete_incomplete
 from ._datasets import IterableDataset, MapDataset, Sample
 from ._header import SafetensorsError
 from ._load import iter_tensors, load_file, load_model, read_metadata
 from ._save import save_file, save_model
 from ._slices import Chunk
 from ._sources import write_index
+from ._staging import release_staging_memory
 
 __all__ = [
+    "BackgroundStager",
     "Chunk",
     "IterableDataset",
     "MapDataset",
@@ -23,6 +25,7 @@ __all__ = [
     "load_file",
     "load_model",
     "read_metadata",
+    "release_staging_memory",
     "save_file",
     "save_model",
     "write_index",

@@ -24,7 +24,7 @@ from ._checkpoint_format import METADATA_NAME, Location, is_checkpoint_url, loca
 from ._exchange import read_together
 from ._group import Ranks, joined
 from ._process import client_or_default, error_code, progress_bar
-from ._tensors import allocate, batches, check_target, is_plain
+from ._tensors import allocate, batches, check_target, copy_into, is_plain, relaxed_capture
 from ._transfer import Read, Stored, read_tensors
 
 # Of the items that cannot be read in place.
@@ -49,7 +49,11 @@ def _target_of(planner: LoadPlanner, item: ReadItem) -> torch.Tensor:
 
 def _commit_copy(planner: LoadPlanner, item: ReadItem, source: torch.Tensor) -> None:
     target = _target_of(planner, item)
-    target.copy_(source)
+    if is_plain(target) and is_plain(source) and not target.is_meta:
+        copy_into(target, source)
+    else:
+        with relaxed_capture(target.device):
+            target.copy_(source)
     planner.commit_tensor(item, target)
 
 

@@ -1,5 +1,6 @@
 """Saves distributed checkpoints, and deletes the data that no checkpoint refers to."""
 
+import concurrent.futures
 import contextlib
 import functools
 import io
@@ -8,6 +9,7 @@ import math
 import os
 import re
 import uuid
+from collections import deque
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
@@ -15,6 +17,7 @@ import torch
 import torch.distributed.checkpoint.storage as storage
 from torch.distributed.checkpoint.metadata import Metadata, StorageMeta
 from torch.distributed.checkpoint.planner import SavePlan, SavePlanner, WriteItem
+from torch.distributed.checkpoint.staging import AsyncStager
 from torch.futures import Future
 
 from .. import Client, OpenLakeError
@@ -22,6 +25,7 @@ from .._errors import failed
 from .._publish.checkpoints import plan_commit
 from .._publish.executor import Executor
 from .._publish.target import Target
+from .._threads import Workers, result_of
 from .._write_quorum import refuses_writes
 from ._checkpoint_format import (
     DATA_NAME,
@@ -39,17 +43,22 @@ from ._checkpoint_format import (
 from ._late_requests import commit_once, delete_once
 from ._outages import delete_available, write_under_any_name
 from ._process import Progress, client_or_default, error_code, progress_bar, warn_if_cache
-from ._tensors import batches, check_memory, is_plain
-from ._transfer import size_of
+from ._staging import State, note_data_written, note_save_began, release_staging_memory, stage, stage_in_background
+from ._tensors import batches, check_memory, is_plain, relaxed_capture
+from ._transfer import Part, export_parts, size_of
 
 _log = logging.getLogger("openlake")
 
 # Also bounds the copies of tensors that are not contiguous.
 _OBJECT_BYTES = 1 << 30
+# The last parts of one object overlap the first of the next.
+_PARALLEL_OBJECTS = 2
 # Of FileSystemWriter and its subclasses.
 _OTHER_DATA_NAME = re.compile(r"__\d+_\d+\.distcp")
 # The attribute of an entry by which a rank tells the coordinator of its leftovers.
 _LEFTOVERS = "openlake_leftovers"
+
+_Serialized = list[bytes | torch.Tensor]
 
 
 def _new_name(number: int) -> str:
@@ -62,7 +71,7 @@ def _planned_bytes(item: WriteItem) -> int:
     return 0 if data is None else math.prod(data.chunk.sizes) * data.properties.dtype.itemsize
 
 
-def _serialize(name: str, data: torch.Tensor | io.BytesIO) -> list[bytes | torch.Tensor]:
+def _serialize(name: str, data: torch.Tensor | io.BytesIO) -> _Serialized:
     if isinstance(data, io.BytesIO):
         return [data.getvalue()]
     check_memory(name, data)
@@ -70,11 +79,12 @@ def _serialize(name: str, data: torch.Tensor | io.BytesIO) -> list[bytes | torch
         return [around[0], data, around[1]]
     stream = io.BytesIO()
     # A copy, because torch.save writes the whole storage of a view.
-    torch.save(data.detach().to("cpu", copy=True), stream)
+    with relaxed_capture(data.device):
+        torch.save(data.detach().to("cpu", copy=True), stream)
     return [stream.getvalue()]
 
 
-def _locate(name: str, offset: int, parts: list[bytes | torch.Tensor]) -> Location:
+def _locate(name: str, offset: int, parts: _Serialized) -> Location:
     """Of one serialized item that begins at `offset` of the object `name`."""
     length = sum(map(size_of, parts))
     match parts:
@@ -83,7 +93,7 @@ def _locate(name: str, offset: int, parts: list[bytes | torch.Tensor]) -> Locati
     return Location(name, offset, length)
 
 
-def _results_of(name: str, items: Sequence[WriteItem], serialized: list[list[bytes | torch.Tensor]]) -> list[storage.WriteResult]:
+def _results_of(name: str, items: Sequence[WriteItem], serialized: list[_Serialized]) -> list[storage.WriteResult]:
     """For items that are concatenated in the object `name`."""
     results = []
     offset = 0
@@ -106,15 +116,31 @@ class _RankUpload:
 
     def write(self, items: list[WriteItem], has_progress: bool) -> list[storage.WriteResult]:
         results: list[storage.WriteResult] = []
-        total_bytes = sum(map(_planned_bytes, items))
-        with progress_bar("Saving", self._prefix, total_bytes, has_progress) as advance:
-            for number, batch in enumerate(batches(items, _planned_bytes, _OBJECT_BYTES)):
-                results += self._write_object(number, batch, advance)
+        workers, pending = Workers(_PARALLEL_OBJECTS), deque[concurrent.futures.Future[list[storage.WriteResult]]]()
+        try:
+            with progress_bar("Saving", self._prefix, sum(map(_planned_bytes, items)), has_progress) as advance:
+                for number, batch in enumerate(batches(items, _planned_bytes, _OBJECT_BYTES)):
+                    if len(pending) == _PARALLEL_OBJECTS:
+                        results += result_of(pending.popleft())
+                    # On this thread, which has the caller's streams.
+                    serialized = [_serialize(item.index.fqn, self._planner.resolve_data(item)) for item in batch]
+                    content = export_parts([part for parts in serialized for part in parts])
+                    pending.append(workers.submit(self._write_object, number, batch, serialized, content, advance))
+                while pending:
+                    results += result_of(pending.popleft())
+        except Exception:
+            # An upload that is cancelled may yet be stored, and the rollback would not know of it.
+            for upload in pending:
+                with contextlib.suppress(Exception):
+                    result_of(upload)
+            raise
+        finally:
+            workers.cancel()
         return results
 
-    def _write_object(self, number: int, items: Sequence[WriteItem], advance: Progress | None) -> list[storage.WriteResult]:
-        serialized = [_serialize(item.index.fqn, self._planner.resolve_data(item)) for item in items]
-        content = [part for parts in serialized for part in parts]
+    def _write_object(
+        self, number: int, items: Sequence[WriteItem], serialized: list[_Serialized], content: list[Part], advance: Progress | None
+    ) -> list[storage.WriteResult]:
         new_name = functools.partial(_new_name, number)
         info = write_under_any_name(self._client, self._prefix, new_name, content, advance, self.failed_uploads)
         name = info.url.removeprefix(self._prefix)
@@ -193,11 +219,14 @@ class _Commit(Executor):
             _log.warning("Saved the checkpoint %s, but cannot delete the data of the previous one: %s", self._prefix, error)
 
 
-class StorageWriter(storage.StorageWriter):
+class StorageWriter(storage.StorageWriter, AsyncStager):
     """For `torch.distributed.checkpoint.save` and `async_save`. Uploads tensors from their own memory.
 
     A checkpoint becomes visible atomically, after every rank has stored its data. Until then, the checkpoint that it replaces is intact.
     Data objects avoid an erasure set that is unavailable.
+
+    For `async_save`, it copies the state to host memory, and the caller may change its tensors when that call returns. The process keeps
+    that memory, pinned if the state is on a GPU, until `release_staging_memory`. A save waits until the previous one has written its data.
 
     Args:
         url: The checkpoint's prefix. The argument `checkpoint_id` of `save` replaces it.
@@ -205,6 +234,8 @@ class StorageWriter(storage.StorageWriter):
         client: By default, a client that is configured by the environment.
         progress: Whether rank 0 shows a progress bar if standard error is a terminal.
     """
+
+    _synchronize_after_execute = False
 
     def __init__(self, url: str | None = None, *, overwrite: bool = True, client: Client | None = None, progress: bool = True) -> None:
         self.checkpoint_id = None if url is None else prefix_of(url)
@@ -222,7 +253,15 @@ class StorageWriter(storage.StorageWriter):
     def validate_checkpoint_id(cls, checkpoint_id: str | os.PathLike[str]) -> bool:
         return is_checkpoint_url(checkpoint_id)
 
+    def stage(self, state_dict: State) -> State:
+        return stage(self, state_dict)
+
+    def close(self) -> None:
+        release_staging_memory()
+
     def storage_meta(self) -> StorageMeta:
+        # A save calls this first.
+        note_save_began(self)
         return StorageMeta(checkpoint_id=self.checkpoint_id, save_id=self._save_id)
 
     def set_up_storage_writer(self, is_coordinator: bool, *args: Any, **kwargs: Any) -> None:
@@ -247,6 +286,8 @@ class StorageWriter(storage.StorageWriter):
         except Exception:
             upload.roll_back()
             raise
+        finally:
+            note_data_written()
         if upload.failed_uploads:
             setattr(results[0].storage_data, _LEFTOVERS, upload.failed_uploads)
         future: Future[list[storage.WriteResult]] = Future()
@@ -270,6 +311,30 @@ class StorageWriter(storage.StorageWriter):
 
         encoded = encode_metadata(metadata, names, leftovers={*unused, *remaining})
         _Commit(Target(client, prefix), encoded, unused, len(remaining)).publish()
+
+
+class BackgroundStager(AsyncStager):
+    """For the argument `async_stager` of `async_save`, which then returns while the state is still being copied from the GPU.
+
+    Until `staging_completion` of its result has ended, GPU tensors of more than 256 KiB must not change. So wait for that before the next
+    optimizer step. It needs PyTorch 2.9 or newer.
+
+    Args:
+        writer: The `storage_writer` of the same call.
+    """
+
+    _synchronize_after_execute = False
+
+    def __init__(self, writer: StorageWriter) -> None:
+        if not isinstance(writer, StorageWriter):
+            raise TypeError(f"writer is a {type(writer).__name__}: expected the openlake.torch.StorageWriter of the save")
+        self._writer = writer
+
+    def stage(self, state_dict: State) -> "concurrent.futures.Future[State]":
+        return stage_in_background(self._writer, state_dict)
+
+    def close(self) -> None:
+        release_staging_memory()
 
 
 def _read_metadata(client: Client, prefix: str) -> bytes | None:

@@ -6,11 +6,13 @@ import itertools
 import math
 from collections import deque
 from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
+from concurrent.futures import Future
 
 import torch
 import torch.distributed as dist
 
 from .. import Client, ObjectInfo
+from .._buffers import export_ranges, is_nvidia
 from .._threads import Workers, in_parallel, result_of
 from ._group import Ranks, digest_of
 from ._process import progress_bar
@@ -63,26 +65,30 @@ def exchange(
             end = positions[index] + len(span) * stored.dtype.itemsize
             yield stored, span.start + (start - positions[index]) // stored.dtype.itemsize, buffer[start - position : end - position]
 
-    def fetch(number: int) -> torch.Tensor:
+    def start_fetch(number: int) -> Future[torch.Tensor]:
+        """It follows the collective that last read this share."""
         share = shares[number % len(shares)]
         ranges: dict[str | ObjectInfo, list[tuple[int, torch.Tensor]]] = {}
         for stored, first, part in segments(rounds[number] + ranks.rank * share_bytes, share):
             ranges.setdefault(stored.source, []).append((stored.offset + first * stored.dtype.itemsize, part))
+        return workers.submit(fetch, share, {source: export_ranges(parts) for source, parts in ranges.items()})
+
+    def fetch(share: torch.Tensor, ranges: Mapping[str | ObjectInfo, list[tuple[int, object]]]) -> torch.Tensor:
         in_parallel(lambda source: client.get_ranges_into(source, ranges[source]), list(ranges))
         return share
 
     with torch.inference_mode(False):
         whole = allocate((share_bytes * ranks.size,), torch.uint8, device)
-        shares = [allocate((share_bytes,), torch.uint8) for _ in range(_ROUNDS_AHEAD + 1)]
+        shares = [allocate((share_bytes,), torch.uint8, whole.device if is_nvidia(whole.device) else CPU) for _ in range(_ROUNDS_AHEAD + 1)]
     rounds, workers = range(0, positions[-1], len(whole)), Workers(_ROUNDS_AHEAD)
     # Several iterators can be open on one group, and the ranks might advance them in different orders.
     load = f"{url} (selection {digest_of(spans):x})"
     try:
-        pending = deque(workers.submit(fetch, number) for number in range(min(_ROUNDS_AHEAD, len(rounds))))
+        pending = deque(start_fetch(number) for number in range(min(_ROUNDS_AHEAD, len(rounds))))
         for number, position in enumerate(rounds):
             own = result_of(pending.popleft())
             if number + _ROUNDS_AHEAD < len(rounds):
-                pending.append(workers.submit(fetch, number + _ROUNDS_AHEAD))
+                pending.append(start_fetch(number + _ROUNDS_AHEAD))
             ranks.concatenate(f"round {number} of {load}", own, whole)
             for stored, first, part in segments(position, whole):
                 yield stored, first, part.view(stored.dtype)

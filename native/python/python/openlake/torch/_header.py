@@ -3,8 +3,10 @@
 import json
 import math
 import reprlib
+from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass
+from typing import Any, NamedTuple
 
 import torch
 
@@ -55,8 +57,7 @@ def invalid(url: str, field: str, value: object, expected: str) -> SafetensorsEr
     return SafetensorsError(f"{url}: {field} is {reprlib.repr(value)}: expected {expected}")
 
 
-@dataclass(frozen=True)
-class _Entry:
+class _Entry(NamedTuple):
     code: str
     shape: tuple[int, ...]
     begin: int
@@ -87,11 +88,8 @@ class Header:
 
 def parse_json(url: str, field: str, text: bytes | bytearray) -> dict[str, object]:
     def without_duplicates(pairs: list[tuple[str, object]]) -> dict[str, object]:
-        members: dict[str, object] = {}
-        for key, value in pairs:
-            if key in members:
-                raise ValueError(f"duplicate key {reprlib.repr(key)}")
-            members[key] = value
+        if len(members := dict(pairs)) < len(pairs):
+            raise ValueError(f"duplicate key {reprlib.repr(Counter(key for key, _ in pairs).most_common(1)[0][0])}")
         return members
 
     try:
@@ -127,9 +125,30 @@ def _parse_entry(url: str, name: str, fields: object) -> _Entry:
     return _Entry(code, shape, offsets[0], offsets[1])
 
 
-def read_header(client: Client, url: str) -> Header:
+def _parse_entries(url: str, document: Mapping[str, Any]) -> dict[str, _Entry]:
+    """In the order of their bytes. A model can have a hundred thousand tensors, but few kinds, and each kind is validated once."""
+    kinds: dict[str, _Entry] = {}
+    parsed: list[tuple[int, int, int, str, _Entry]] = []
+    for name, fields in document.items():
+        try:
+            # Unlike a tuple, the text tells 1 from 1.0 and from true.
+            kind, (begin, end) = f"{fields['dtype']!r}{fields['shape']!r}", fields["data_offsets"]
+            code, shape, first, last = kinds[kind]
+            if type(begin) is type(end) is int and 0 <= begin <= end < 1 << 63 and end - begin == last - first:
+                parsed.append((begin, end, len(parsed), name, _Entry(code, shape, begin, end)))
+                continue
+        except (KeyError, TypeError, ValueError):
+            pass
+        entry = _parse_entry(url, name, fields)
+        kinds[kind] = entry
+        parsed.append((entry.begin, entry.end, len(parsed), name, entry))
+    return {name: entry for *_, name, entry in sorted(parsed)}
+
+
+def read_header(client: Client, obj: str | ObjectInfo) -> Header:
     """Validates the header against the size of the object, so that no tensor is allocated for bytes that do not exist."""
-    source = client.stat(url)
+    source = client.stat(obj) if isinstance(obj, str) else obj
+    url = source.url
     if source.size < 8:
         raise invalid(url, "the size of the object", source.size, "a safetensors file of at least 8 bytes")
     head = bytearray(min(source.size, _FIRST_READ_BYTES))
@@ -146,9 +165,7 @@ def read_header(client: Client, url: str) -> Header:
         metadata = {}
     if not isinstance(metadata, dict) or not all(isinstance(value, str) for value in metadata.values()):
         raise invalid(url, METADATA_KEY, metadata, "an object whose values are strings")
-    parsed = [(name, _parse_entry(url, name, fields)) for name, fields in document.items()]
-    entries = dict(sorted(parsed, key=lambda pair: (pair[1].begin, pair[1].end)))
-    end = 0
+    entries, end = _parse_entries(url, document), 0
     for name, entry in entries.items():
         if entry.begin != end:
             raise invalid(url, f"the offset of {reprlib.repr(name)}", entry.begin, f"{end}, because tensors have no gaps or overlaps")

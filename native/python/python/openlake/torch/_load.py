@@ -5,43 +5,43 @@ import functools
 import math
 from collections import deque
 from collections.abc import Callable, Collection, Generator, Iterable, Mapping, Sequence
-from concurrent.futures import Future
-from typing import NamedTuple
 
 import torch
 import torch.distributed as dist
 
 from .. import Client
-from .._threads import Workers, in_parallel, result_of, thread_initializer
+from .._buffers import is_nvidia
+from .._threads import in_parallel
 from ._exchange import ROUND_BYTES, exchange, fill, read_together, shared_elements
 from ._group import Ranks, joined
 from ._header import Header
 from ._pretrained import unverified_buffers
 from ._process import client_or_default, progress_bar, staggered, warn
+from ._read_ahead import READ_AHEAD_BYTES, Allocator, Selected, Tensors, read_ahead
 from ._shards import find_files, find_tensors
 from ._slices import Selection, block_of
-from ._tensors import CPU, allocate, allocate_unpooled, batches, check_memory, check_target, is_plain, shared_groups
-from ._transfer import Read, Stored
+from ._tensors import (
+    CPU,
+    allocate_all,
+    allocate_unpooled,
+    check_memory,
+    check_target,
+    free_bytes,
+    is_plain,
+    shared_groups,
+    synchronize,
+    uses_cuda,
+)
+from ._transfer import Read, Stored, in_read_order, read_batches
 
 # Of a tied weight that a file holds twice. Weights that were trained separately differ from their first elements on.
 _COMPARED_ELEMENTS = 1 << 16
-# The read-ahead of `iter_tensors` is divided into this many reads.
-_GROUPS = 4
-_READ_AHEAD_BYTES = 512 << 20
+# An engine needs GPU memory of its own while it loads, as to quantize or repack a weight.
+_ENGINE_RESERVE_BYTES = 1 << 30
 _MIN_ROUND_BYTES = 1 << 20
 
 _Names = Iterable[str] | Callable[[str], bool] | None
 _Slices = Mapping[str, Selection] | Callable[[str, tuple[int, ...]], Selection] | None
-
-
-class _Selected(NamedTuple):
-    name: str
-    stored: Stored
-    starts: Sequence[int]
-    lengths: Sequence[int]
-
-    def size(self) -> int:
-        return math.prod(self.lengths) * self.stored.dtype.itemsize
 
 
 def load_file(
@@ -71,7 +71,7 @@ def load_file(
     """
     with joined(group) as ranks:
         client = client_or_default(client)
-        return _read(client, _select(client, url, names, slices, ranks), torch.device(device), url, progress, allocate, ranks)
+        return _read(client, _select(client, url, names, slices, ranks), torch.device(device), url, progress, ranks)
 
 
 def _find(client: Client, url: str, wanted: Callable[[str], bool] | Collection[str], ranks: Ranks | None) -> dict[str, Header]:
@@ -83,7 +83,7 @@ def _find(client: Client, url: str, wanted: Callable[[str], bool] | Collection[s
     return ranks.of_first(lambda: find_tensors(client, url, wanted if is_same else lambda _: True))
 
 
-def _select(client: Client, url: str, names: _Names, slices: _Slices, ranks: Ranks | None) -> list[_Selected]:
+def _select(client: Client, url: str, names: _Names, slices: _Slices, ranks: Ranks | None) -> list[Selected]:
     if isinstance(names, str):
         raise TypeError(f"names is {names!r}: expected a collection of names, or a function")
     if not (slices is None or callable(slices) or isinstance(slices, Mapping)):
@@ -104,24 +104,31 @@ def _select(client: Client, url: str, names: _Names, slices: _Slices, ranks: Ran
     for name in filter(is_selected, headers):
         stored = headers[name].stored(name)
         selection = slices(name, stored.shape) if callable(slices) else (slices or {}).get(name)
-        selected.append(_Selected(name, stored, *block_of(name, stored.shape, selection)))
+        if selection is None:
+            selected.append(Selected.whole(name, stored))
+        else:
+            selected.append(Selected(name, stored, *block_of(name, stored.shape, selection)))
     if ranks is not None:
         ranks.check("names", [repr(each.name) for each in selected])
     return selected
 
 
 def _read(
-    client: Client,
-    selected: list[_Selected],
-    device: torch.device,
-    url: str,
-    progress: bool,
-    new: Callable[..., torch.Tensor],
-    ranks: Ranks | None = None,
+    client: Client, selected: list[Selected], device: torch.device, url: str, progress: bool, ranks: Ranks | None
 ) -> dict[str, torch.Tensor]:
-    reads = {name: Read(stored, starts, new(lengths, stored.dtype, device)) for name, stored, starts, lengths in selected}
-    read_together(client, ranks, list(reads.values()), url, progress)
-    return {name: read.target for name, read in reads.items()}
+    tensors: dict[str, torch.Tensor] = {}
+
+    def new_reads(batch: Sequence[Selected]) -> list[Read]:
+        allocated = allocate_all(((each.lengths, each.stored.dtype) for each in batch), device)
+        tensors.update(zip((each.name for each in batch), allocated, strict=True))
+        return [Read(each.stored, each.starts, tensor) for each, tensor in zip(batch, allocated, strict=True)]
+
+    if ranks is None:
+        reads = map(new_reads, in_read_order(selected, lambda each: each.stored))
+        read_batches(client, reads, sum(map(Selected.size, selected)), url, progress)
+    else:
+        read_together(client, ranks, new_reads(selected), url, progress)
+    return {each.name: tensors[each.name] for each in selected}
 
 
 def iter_tensors(
@@ -130,7 +137,7 @@ def iter_tensors(
     *,
     names: _Names = None,
     slices: _Slices = None,
-    read_ahead_bytes: int = _READ_AHEAD_BYTES,
+    read_ahead_bytes: int = READ_AHEAD_BYTES,
     group: "dist.ProcessGroup | None" = None,
     client: Client | None = None,
     progress: bool = True,
@@ -154,9 +161,12 @@ def iter_tensors(
     with joined(group) as ranks:
         _check_read_ahead(read_ahead_bytes)
         client, device = client_or_default(client), torch.device(device)
+        if device.type == "cuda" and device.index is None:
+            # Another device may be current when the iterator is advanced.
+            device = torch.device("cuda", torch.cuda.current_device())
         selected = _select(client, url, names, slices, ranks)
-    selected.sort(key=lambda each: (getattr(each.stored.source, "url", ""), each.stored.offset))
-    return _start_stream(client, selected, device, url, read_ahead_bytes, progress, group)
+    selected.sort(key=lambda each: (each.stored.url(), each.stored.offset))
+    return _start_stream(client, selected, device, functools.partial(_allocate_on, device), url, read_ahead_bytes, progress, group)
 
 
 def _check_read_ahead(read_ahead_bytes: int) -> None:
@@ -169,14 +179,14 @@ def iter_as_engines(
     urls: Sequence[str],
     is_needed: Callable[[str], bool],
     progress: bool = True,
-    read_ahead_bytes: int = _READ_AHEAD_BYTES,
+    read_ahead_bytes: int = READ_AHEAD_BYTES,
     group: "dist.ProcessGroup | None" = None,
     in_any_order: bool = False,
 ) -> Generator[tuple[str, torch.Tensor], None, None]:
-    """The tensors of several files or indexes. The loaders of engines read every shard whole, so the last tensor of a name prevails."""
+    """The tensors of several files or indexes. The loaders of engines read every shard whole, so the last tensor of a name prevails.
 
-    def whole(name: str, stored: Stored) -> _Selected:
-        return _Selected(name, stored, *block_of(name, stored.shape, None))
+    They are on the current GPU if the process uses one, and on the host where that has no room.
+    """
 
     def find() -> list[Header]:
         return [header for found in in_parallel(lambda url: find_files(client, url), urls) for header in found]
@@ -188,28 +198,56 @@ def iter_as_engines(
         headers = find() if ranks is None else ranks.of_first(find)
         last = {name: header for header in headers for name in filter(is_needed, header.entries)}
         selected = [
-            whole(name, header.stored(name))
+            Selected.whole(name, header.stored(name))
             for header in (staggered(headers) if in_any_order and group is None else headers)
             for name in header.entries
             if last.get(name) is header
         ]
-    return _start_stream(client, selected, CPU, urls[0], read_ahead_bytes, progress, group)
+    device = torch.device("cuda", torch.cuda.current_device()) if uses_cuda() else CPU
+    return _start_stream(client, selected, CPU, functools.partial(_allocate_for_engine, device), urls[0], read_ahead_bytes, progress, group)
+
+
+def _allocate_on(device: torch.device, group: Sequence[Selected]) -> list[torch.Tensor]:
+    return [allocate_unpooled(each.lengths, each.stored.dtype, device) for each in group]
+
+
+def _allocate_for_engine(device: torch.device, group: Sequence[Selected]) -> list[torch.Tensor]:
+    size = sum(map(Selected.size, group))
+    if is_nvidia(device) and free_bytes(device) >= size + max(size, _ENGINE_RESERVE_BYTES):
+        with contextlib.suppress(torch.cuda.OutOfMemoryError):
+            return _allocate_on(device, group)
+    return _allocate_on(CPU, group)
 
 
 def _start_stream(
-    client: Client, selected: list[_Selected], device: torch.device, url: str, limit: int, progress: bool, group: "dist.ProcessGroup | None"
-) -> Generator[tuple[str, torch.Tensor], None, None]:
+    client: Client,
+    selected: list[Selected],
+    device: torch.device,
+    new: Allocator,
+    url: str,
+    limit: int,
+    progress: bool,
+    group: "dist.ProcessGroup | None",
+) -> Tensors:
+    """A group exchanges the bytes on `device` if it can."""
     if group is None:
-        return _stream(client, selected, device, url, limit, progress)
-    stream = _exchanged(client, selected, device, url, limit, progress, group)
+        return read_ahead(client, selected, new, url, limit, progress)
+    stream = _exchanged(client, selected, device, new, url, limit, progress, group)
     # A generator that has not started could not tell the other ranks that it is closed.
     next(stream)
     return stream
 
 
 def _exchanged(
-    client: Client, selected: list[_Selected], device: torch.device, url: str, limit: int, progress: bool, group: "dist.ProcessGroup"
-) -> Generator[tuple[str, torch.Tensor], None, None]:
+    client: Client,
+    selected: list[Selected],
+    device: torch.device,
+    new: Allocator,
+    url: str,
+    limit: int,
+    progress: bool,
+    group: "dist.ProcessGroup",
+) -> Tensors:
     """Yields a placeholder first. Ranks may have different tensors, but in the same order, and all take part in every collective."""
     with joined(group) as ranks, contextlib.ExitStack() as stack:
         assert ranks is not None
@@ -220,15 +258,16 @@ def _exchanged(
         round_bytes = min(ROUND_BYTES, max(limit // 10, _MIN_ROUND_BYTES))
         segments = stack.enter_context(contextlib.closing(exchange(client, ranks, shared, url, device, round_bytes)))
         unshared = [each for each in selected if each.stored not in shared]
-        own = stack.enter_context(contextlib.closing(_stream(client, unshared, device, url, limit // 2, False)))
-        advance = stack.enter_context(progress_bar("Loading", url, sum(map(_Selected.size, selected)), progress))
+        own = stack.enter_context(contextlib.closing(read_ahead(client, unshared, new, url, limit // 2, False)))
+        advance = stack.enter_context(progress_bar("Loading", url, sum(map(Selected.size, selected)), progress))
 
-        def receive(wanted: _Selected) -> torch.Tensor:
-            tensor = allocate_unpooled(wanted.lengths, wanted.stored.dtype, device)
+        def receive(wanted: Selected) -> torch.Tensor:
+            [tensor] = new([wanted])
             for stored, first, elements in segments:
                 if stored == wanted.stored:
                     fill(tensor, wanted.starts, stored.shape, first, elements)
                     if first + len(elements) == shared[stored].stop:
+                        synchronize([tensor])
                         return tensor
             raise RuntimeError(f"the ranks load {wanted.name!r} in different orders")
 
@@ -237,33 +276,6 @@ def _exchanged(
             if advance is not None:
                 advance(each.size())
         deque(segments, maxlen=0)
-
-
-def _stream(
-    client: Client, selected: list[_Selected], device: torch.device, url: str, limit: int, progress: bool
-) -> Generator[tuple[str, torch.Tensor], None, None]:
-    if device.type == "cuda" and device.index is None:
-        # The current device is that of a thread.
-        device = torch.device("cuda", torch.cuda.current_device())
-    groups = deque((sum(map(_Selected.size, group)), group) for group in batches(selected, _Selected.size, limit // _GROUPS))
-    pending: deque[tuple[int, Future[dict[str, torch.Tensor]]]] = deque()
-    workers = Workers(2, thread_initializer([device]))
-    try:
-        with progress_bar("Loading", url, sum(size for size, _ in groups), progress) as advance:
-            while groups or pending:
-                while groups and (not pending or sum(size for size, _ in pending) + groups[0][0] <= limit):
-                    size, group = groups.popleft()
-                    pending.append((size, workers.submit(_read, client, group, device, url, False, allocate_unpooled)))
-                size, future = pending.popleft()
-                tensors = result_of(future)
-                if advance is not None:
-                    advance(size)
-                for name in list(tensors):
-                    yield name, tensors.pop(name)
-                    if workers.is_inherited:
-                        raise RuntimeError("this iterator was started before a fork, which ends its threads")
-    finally:
-        workers.cancel()
 
 
 def _differ(client: Client, first: Stored, second: Stored) -> bool:

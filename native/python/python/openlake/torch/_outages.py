@@ -3,8 +3,6 @@
 import time
 from collections.abc import Callable, Collection, Sequence
 
-import torch
-
 from .. import Client, ObjectInfo, OpenLakeError
 from .._engine import Engine
 from .._put_mode import putting
@@ -13,7 +11,7 @@ from .._threads import in_parallel
 from .._write_quorum import MAX_UNANSWERED, accepts_writes, is_set_down, refuses_writes
 from ._checkpoint_format import Leftover
 from ._process import Progress, error_code
-from ._transfer import write_object
+from ._transfer import Part, write_object
 
 # With half of the sets unavailable, one object in 16 million finds no name.
 _MAX_NAMES = 24
@@ -38,7 +36,7 @@ def write_under_any_name(
     client: Client,
     prefix: str,
     new_name: Callable[[], str],
-    parts: Sequence[bytes | torch.Tensor],
+    parts: Sequence[Part],
     progress: Progress | None,
     leftovers: list[Leftover],
 ) -> ObjectInfo:
@@ -48,10 +46,12 @@ def write_under_any_name(
     """
     uploads = 0
     while True:
-        name, may_move = _choose_name(client._engine(), prefix, new_name) if leftovers else (new_name(), True)
+        # Another upload may add one at any time.
+        has_failed = bool(leftovers)
+        name, may_move = _choose_name(client._engine(), prefix, new_name) if has_failed else (new_name(), True)
         uploads += 1
         try:
-            with putting("replace" if leftovers else "movable"):
+            with putting("replace" if has_failed else "movable"):
                 return write_object(client, prefix + name, parts, progress)
         except OSError as error:
             leftovers.append(Leftover(name, True, getattr(error, "open_upload", None) or ""))

@@ -1,25 +1,39 @@
-"""Moves tensors to and from objects. Contiguous data needs no copy; all other data passes through bounded staging buffers."""
+"""Moves tensors to and from objects. Contiguous data needs no copy; all other data passes through bounded staging buffers.
 
+Every call to PyTorch is made on the caller's thread, which has the caller's streams. Other threads only run the client.
+"""
+
+import contextlib
 import ctypes
 import math
-from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from concurrent.futures import Future
+from typing import NamedTuple, TypeVar, cast
 
 import torch
 
 from .. import Client, ObjectInfo
-from .._threads import in_parallel, thread_initializer
+from .._buffers import export_all, fence_of, is_nvidia, region_of
+from .._native import Fence, Region
+from .._threads import Workers, result_of
 from ._process import Progress, progress_bar, staggered
-from ._tensors import CPU, allocate, batches, bytes_of, copy_into, is_buffer, on_device, span_elements, synchronize
+from ._tensors import CPU, allocate_if_room, batches, contiguous, copy_into, is_buffer, mark_changed, span_elements, synchronize, wait
 
-# Of each thread.
+T = TypeVar("T")
+# Of an object. A tensor must be plain.
+Part = bytes | torch.Tensor | Region
+
+_THREADS = 4
+# Of each thread. A GPU gets twice as much, because it converts faster than so few bytes in flight arrive.
 _STAGING_BYTES = 64 << 20
+# With many small tensors, the first are on their way while the others are prepared.
+_TENSORS_PER_CALL = 1024
 # Reading across a gap of this size costs less than another request.
 _MAX_GAP_BYTES = 1 << 20
 
 
-@dataclass(frozen=True)
-class Stored:
+class Stored(NamedTuple):
     """A tensor in row-major order at a byte offset of an object."""
 
     source: str | ObjectInfo
@@ -30,9 +44,11 @@ class Stored:
     def strides(self) -> tuple[int, ...]:
         return tuple(math.prod(self.shape[dim + 1 :]) for dim in range(len(self.shape)))
 
+    def url(self) -> str:
+        return self.source if isinstance(self.source, str) else self.source.url
 
-@dataclass(frozen=True)
-class Read:
+
+class Read(NamedTuple):
     """Fills a plain tensor from the block of a stored tensor that begins at the indices `starts` and has the target's shape."""
 
     stored: Stored
@@ -40,8 +56,7 @@ class Read:
     target: torch.Tensor
 
 
-@dataclass(frozen=True)
-class _Range:
+class _Range(NamedTuple):
     """A byte range whose elements, taken with `strides`, fill `target`."""
 
     offset: int
@@ -71,74 +86,146 @@ def _split(offset: int, dtype: torch.dtype, strides: tuple[int, ...], target: to
     yield _Range(offset, size, dtype, strides, target, is_direct)
 
 
-def _ranges_of(read: Read) -> Iterator[_Range]:
-    stored, strides = read.stored, read.stored.strides()
-    first = sum(start * stride for start, stride in zip(read.starts, strides, strict=True))
-    return _split(stored.offset + first * stored.dtype.itemsize, stored.dtype, strides, read.target.detach())
+def _ranges_of(read: Read) -> Iterable[_Range]:
+    stored, starts, target = read
+    if target.shape == stored.shape and target.dtype == stored.dtype and is_buffer(target):
+        return (_Range(stored.offset, size, stored.dtype, (), target, True),) if (size := target.nbytes) else ()
+    if target.numel() == 0 or target.is_meta:
+        return ()
+    strides = stored.strides()
+    first = sum(start * stride for start, stride in zip(starts, strides, strict=True))
+    return _split(stored.offset + first * stored.dtype.itemsize, stored.dtype, strides, target.detach())
 
 
 def begin_reads(reads: Sequence[Read]) -> list[Read]:
-    """Prepares the targets for being written, and returns the reads that have an effect."""
+    """Prepares existing tensors for being written, and returns the reads that have an effect."""
     # Tied weights are one tensor under several names. The last read wins, as if the reads ran in order.
     distinct = {
         (read.target.device, read.target.data_ptr() or id(read), read.target.dtype, read.target.shape, read.target.stride()): read
         for read in reads
         if read.target.numel() > 0 and not read.target.is_meta
     }
-    synchronize(read.target for read in distinct.values())
     for read in distinct.values():
-        # As after copy_, autograd then refuses a backward pass that needs the previous values.
-        if not read.target.is_inference():
-            torch.autograd.graph.increment_version(read.target)
+        mark_changed(read.target)
     return list(distinct.values())
 
 
+class _Call(NamedTuple):
+    """Ranges of one object, for one device."""
+
+    source: str | ObjectInfo
+    device: torch.device
+    # After the work that may use the targets.
+    fence: Fence | None
+    direct: list[tuple[int, Region]]
+    staged: list[_Range]
+
+
+class ReadQueue:
+    """Reads in the background, and converts staged ranges when the caller waits. After its block, nothing touches a target."""
+
+    def __init__(self, client: Client, progress: Progress | None = None) -> None:
+        self._client, self._progress = client, progress
+        self.workers = Workers(_THREADS)
+        self._waiting = deque[_Call]()
+        self._running = deque[tuple[_Call, list[torch.Tensor], Future[None]]]()
+        self._finished = 0
+
+    def __enter__(self) -> "ReadQueue":
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.workers.cancel()
+
+    def add(self, reads: Iterable[Read]) -> int:
+        """They follow the current streams. Returns the argument with which `finish` waits for them."""
+        groups: dict[tuple[str, torch.device], tuple[str | ObjectInfo, list[_Range]]] = {}
+        for read in reads:
+            key = (read.stored.url(), read.target.device)
+            (groups.get(key) or groups.setdefault(key, (read.stored.source, [])))[1].extend(_ranges_of(read))
+        for (_, device), (source, ranges) in groups.items():
+            fence = fence_of(device)
+            limit = _STAGING_BYTES if fence is None else 2 * _STAGING_BYTES
+            for batch in batches(ranges, lambda part: 0 if part.is_direct else part.size, limit):
+                direct = [(part.offset, region_of(part.target, fence)) for part in batch if part.is_direct]
+                self._waiting.append(_Call(source, device, fence, direct, [part for part in batch if not part.is_direct]))
+        self._start()
+        return self._finished + len(self._running) + len(self._waiting)
+
+    def finish(self, count: int) -> None:
+        """Afterwards, the targets can be used on any stream."""
+        while self._finished < count:
+            result_of(self._running[0][2], (future for _, _, future in self._running))
+            self._convert(*self._running.popleft()[:2])
+            self._finished += 1
+            self._start()
+
+    def _start(self) -> None:
+        while self._waiting:
+            call = self._waiting[0]
+            if call.staged and sum(bool(staging) for _, staging, _ in self._running) == _THREADS:
+                return
+            staging = [allocate_if_room((part.size // part.dtype.itemsize,), part.dtype, call.device) for part in call.staged]
+            staged = zip((part.offset for part in call.staged), export_all(staging), strict=True)
+            future = self.workers.submit(self._read, self._waiting.popleft(), [*call.direct, *staged])
+            self._running.append((call, staging, future))
+
+    def _read(self, call: _Call, ranges: list[tuple[int, object]]) -> None:
+        self._client.get_ranges_into(call.source, ranges, progress=None if call.staged else self._progress)
+
+    def _convert(self, call: _Call, staging: list[torch.Tensor]) -> None:
+        if not staging:
+            return
+        # The caller may have another stream by now.
+        wait(call.fence)
+        for part, buffer in zip(call.staged, staging, strict=True):
+            copy_into(part.target, buffer.as_strided(part.target.shape, part.strides))
+        synchronize(part.target for part in call.staged)
+        if self._progress is not None:
+            staged_bytes = sum(part.target.numel() * part.dtype.itemsize for part in call.staged)
+            self._progress(staged_bytes + sum(region.nbytes for _, region in call.direct))
+
+
+def in_read_order(items: Iterable[T], stored_of: Callable[[T], Stored]) -> Iterator[list[T]]:
+    """Batches for `ReadQueue.add`: object by object, and within each by offset."""
+    by_object: dict[str, list[T]] = {}
+    for item in sorted(items, key=lambda item: stored_of(item).offset):
+        by_object.setdefault(stored_of(item).url(), []).append(item)
+    for url in staggered(sorted(by_object)):
+        for first in range(0, len(by_object[url]), _TENSORS_PER_CALL):
+            yield by_object[url][first : first + _TENSORS_PER_CALL]
+
+
+def read_batches(client: Client, reads: Iterable[Iterable[Read]], total_bytes: int, url: str, progress: bool) -> None:
+    """`url` labels the progress bar."""
+    with progress_bar("Loading", url, total_bytes, progress) as advance, ReadQueue(client, advance) as queue:
+        queue.finish(max(map(queue.add, reads), default=0))
+
+
 def read_tensors(client: Client, reads: Sequence[Read], url: str, progress: bool) -> None:
-    """Reads all objects in parallel. `url` labels the progress bar."""
-    groups: dict[tuple[str, torch.device], tuple[str | ObjectInfo, list[_Range]]] = {}
-    for read in begin_reads(reads):
-        source = read.stored.source
-        key = (source if isinstance(source, str) else source.url, read.target.device)
-        groups.setdefault(key, (source, []))[1].extend(_ranges_of(read))
-    calls = [
-        (source, batch)
-        for source, ranges in staggered(list(groups.values()))
-        for batch in batches(sorted(ranges, key=lambda part: part.offset), lambda part: 0 if part.is_direct else part.size, _STAGING_BYTES)
-    ]
-    total_bytes = sum(part.size for _, batch in calls for part in batch)
-    initializer = thread_initializer(device for _, device in groups)
-    with progress_bar("Loading", url, total_bytes, progress) as advance:
-        in_parallel(lambda call: _read_ranges(client, call[0], call[1], advance), calls, initializer=initializer)
+    """Fills existing tensors."""
+    reads = begin_reads(reads)
+    total_bytes = sum(read.target.numel() * read.stored.dtype.itemsize for read in reads)
+    read_batches(client, in_read_order(reads, lambda read: read.stored), total_bytes, url, progress)
 
 
-def _read_ranges(client: Client, source: str | ObjectInfo, ranges: Sequence[_Range], progress: Progress | None) -> None:
-    buffers = [part.target if part.is_direct else allocate((part.size // part.dtype.itemsize,), part.dtype) for part in ranges]
-    pairs = list(zip(ranges, buffers, strict=True))
-    with on_device(ranges[0].target.device):
-        client.get_ranges_into(source, [(part.offset, bytes_of(buffer)) for part, buffer in pairs], progress=progress)
-        for part, buffer in pairs:
-            if not part.is_direct:
-                copy_into(part.target, buffer.as_strided(part.target.shape, part.strides))
-        # A copy to a GPU can end in a kernel that is still running when `copy_` returns.
-        synchronize(part.target for part in ranges if not part.is_direct)
-
-
-def write_object(client: Client, url: str, parts: Sequence[bytes | torch.Tensor], progress: Progress | None) -> ObjectInfo:
-    """Stores the concatenation of byte strings and plain tensors, the tensors in row-major order."""
-    tensors = [part for part in parts if isinstance(part, torch.Tensor)]
-    device = next((tensor.device for tensor in tensors if tensor.is_cuda), CPU)
+def export_parts(parts: Sequence[Part]) -> list[Part]:
+    """The same content in buffers that any thread may upload. A tensor is copied only if it is strided, or on a second GPU."""
+    gpu = next((part.device for part in parts if isinstance(part, torch.Tensor) and is_nvidia(part.device)), CPU)
 
     def buffer_of(tensor: torch.Tensor) -> torch.Tensor:
-        if is_buffer(tensor) and tensor.device in (CPU, device):
-            return bytes_of(tensor)
-        copy = allocate(tensor.shape, tensor.dtype)
-        copy_into(copy, tensor.detach())
-        return bytes_of(copy)
+        if tensor.device == gpu:
+            with contextlib.suppress(torch.cuda.OutOfMemoryError):
+                return contiguous(tensor, gpu)
+        return contiguous(tensor, CPU)
 
-    buffers = [part if isinstance(part, bytes) else buffer_of(part) for part in parts if size_of(part) > 0]
-    synchronize(tensors)
-    with on_device(device):
-        return client.put_from(url, buffers or [b""], progress=progress)
+    buffers = [buffer_of(part) if isinstance(part, torch.Tensor) else part for part in parts if size_of(part) > 0]
+    return cast(list[Part], export_all(buffers or [b""]))
+
+
+def write_object(client: Client, url: str, parts: Sequence[Part], progress: Progress | None) -> ObjectInfo:
+    """Stores the concatenation of the parts, the tensors in row-major order."""
+    return client.put_from(url, export_parts(parts), progress=progress)
 
 
 def stream_object(
@@ -148,7 +235,7 @@ def stream_object(
     with client.open(url, "wb") as file:
         for part in filter(size_of, parts):
             if isinstance(part, torch.Tensor):
-                copy_into(copy := allocate(part.shape, part.dtype), part.detach())
+                copy = contiguous(part, CPU)
                 file.write((ctypes.c_char * size_of(copy)).from_address(copy.data_ptr()))
             else:
                 file.write(part)
@@ -158,5 +245,5 @@ def stream_object(
     return file.info
 
 
-def size_of(part: bytes | torch.Tensor) -> int:
-    return len(part) if isinstance(part, bytes) else part.numel() * part.element_size()
+def size_of(part: Part) -> int:
+    return part.numel() * part.element_size() if isinstance(part, torch.Tensor) else len(part)

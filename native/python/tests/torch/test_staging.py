@@ -1,0 +1,98 @@
+"""The staging memory of asynchronous saves is reused, but never while anyone reads it. gpu/ has the copies themselves."""
+
+import collections
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+import torch
+import torch.distributed.checkpoint as dcp
+from local_cluster import wait_until
+
+from openlake.torch import BackgroundStager, StorageReader, StorageWriter, _staging, release_staging_memory
+
+pytestmark = pytest.mark.filterwarnings("ignore:torch.distributed is")
+
+
+@pytest.fixture(autouse=True)
+def allocations(cluster, monkeypatch):
+    """Their sizes. No test depends on the time after which a state counts as kept."""
+    sizes, allocate = [], _staging.HostBuffer
+    release_staging_memory()
+    monkeypatch.setattr(_staging, "HostBuffer", lambda size, gpu: sizes.append(size) or allocate(size, gpu))
+    monkeypatch.setattr(_staging, "_BEGIN_SECONDS", 3600)
+    return sizes
+
+
+def stored(url, count=256):
+    dcp.load(state := {"a": torch.zeros(count)}, storage_reader=StorageReader(url))
+    return state["a"].unique().tolist()
+
+
+def save(url, value, count=256, **options):
+    return dcp.async_save({"a": torch.full((count,), float(value))}, storage_writer=StorageWriter(url), **options)
+
+
+def test_the_memory_grows_but_is_otherwise_allocated_once(prefix, allocations):
+    counts = [256, 256, 64, 512, 256]
+    for future in [save(f"{prefix}{step}", step, count) for step, count in enumerate(counts)]:
+        future.result()
+    assert [stored(f"{prefix}{step}", count) for step, count in enumerate(counts)] == [[step] for step in range(5)]
+    assert allocations == [1024, 2048]
+    release_staging_memory()
+    save(prefix, 1).result()
+    assert allocations == [1024, 2048, 1024]
+
+
+def test_a_save_waits_until_the_previous_one_has_written_its_data(prefix, allocations):
+    class Stalling(dcp.DefaultSavePlanner):
+        def resolve_data(self, item):
+            released.wait()
+            return super().resolve_data(item)
+
+    released = threading.Event()
+    first = save(prefix + "first", 1, planner=Stalling())
+    with ThreadPoolExecutor(1) as thread:
+        second = thread.submit(save, prefix + "second", 2)
+        wait_until("the second save to wait", lambda: _staging._memory.lock.locked() or second.done())
+        assert not second.done()
+        released.set()
+    first.result(), second.result().result()
+    assert (stored(prefix + "first"), stored(prefix + "second"), allocations) == ([1], [2], [1024])
+
+
+@pytest.mark.parametrize("step", ["set_up_planner", "resolve_data"])
+def test_a_failed_save_frees_the_memory_although_its_exception_is_kept(prefix, allocations, step):
+    def fail(*arguments, **options):
+        raise ValueError("planned")
+
+    failed = save(prefix, 1, planner=type("Failing", (dcp.DefaultSavePlanner,), {step: fail})())
+    assert "planned" in str(failed.exception())
+    save(prefix, 2).result()
+    assert (stored(prefix), allocations) == ([2], [1024])
+
+
+def test_a_state_that_the_caller_keeps_is_not_overwritten(prefix, allocations, monkeypatch):
+    monkeypatch.setattr(_staging, "_BEGIN_SECONDS", 0)
+    kept = (writer := StorageWriter(prefix + "kept")).stage({"a": torch.ones(256)})
+    dcp.save(kept, storage_writer=writer)
+    save(prefix, 2).result()
+    assert kept["a"].eq(1).all() and allocations == [1024, 1024]
+
+
+def test_the_staged_state_is_a_deep_copy_of_any_content(prefix, allocations):
+    weight, pair = torch.nn.Parameter(torch.randn(8, 8)), collections.namedtuple("Pair", "one other")
+    tensors = [weight, weight.detach(), weight.t()[1:], torch.empty(0, 2), torch.tensor(1j).conj(), torch.eye(3).to_sparse()]
+    state = {"nested": collections.OrderedDict(pair=pair(tensors, {1: torch.tensor(True)})), "steps": [1, 2]}
+    expected = [tensor.detach().clone() for tensor in tensors]
+    staged = StorageWriter(prefix).stage(state)
+    weight.data.zero_(), tensors[-1].zero_(), state["steps"].clear()
+    torch.testing.assert_close(staged["nested"]["pair"].one, expected, rtol=0, atol=0)
+    assert staged["steps"] == [1, 2] and staged["nested"]["pair"].other[1].item() is True
+    # The tied weight has one place.
+    assert allocations == [4 * 256]
+
+
+def test_the_background_stager_needs_the_writer():
+    with pytest.raises(TypeError, match="writer is a str: expected the openlake.torch.StorageWriter"):
+        BackgroundStager("s3://bucket/step")
