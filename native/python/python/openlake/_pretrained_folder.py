@@ -162,7 +162,7 @@ class PretrainedFolder:
 
         `may_stream`: the weights are those of a model, and the block runs only the code of transformers and PEFT.
         """
-        is_streamed = may_stream and ranks is None and not self._is_on_disk and self._can_stream()
+        is_streamed = may_stream and ranks is None and self._can_stream()
         names = [name for name in weights if name.endswith(".safetensors") and name not in _ADAPTER_NAMES] if is_streamed else []
         streamed = {name: weights[name] for name in names}
         try:
@@ -195,7 +195,7 @@ class PretrainedFolder:
 
         def write_header(path: str) -> Header:
             header = read_header(self._client, infos[path])
-            with mmap.mmap(self._descriptors[path], header.data_offset) as memory:
+            with self._map(path, header.data_offset) as memory:
                 self._client.get_ranges_into(header.source, [(0, memory)])
             return header
 
@@ -211,17 +211,20 @@ class PretrainedFolder:
 
     def _fill(self, weights: Mapping[str, ObjectInfo], ranks: Ranks | None) -> None:
         def read(name: str, info: ObjectInfo) -> Read:
-            memory = mmap.mmap(self._descriptors[os.path.join(self.path, name)], info.size)
+            memory = self._map(os.path.join(self.path, name), info.size)
             return Read(Stored(info, 0, torch.uint8, (info.size,)), [0], torch.frombuffer(memory, dtype=torch.uint8))
 
         read_together(self._client, ranks, [read(*pair) for pair in weights.items() if pair[1].size > 0], self.prefix, self._progress)
 
+    def _map(self, path: str, size: int) -> mmap.mmap:
+        if self._is_on_disk and hasattr(os, "posix_fallocate"):
+            # A full disk would otherwise be a SIGBUS in the mapping.
+            os.posix_fallocate(self._descriptors[path], 0, size)
+        return mmap.mmap(self._descriptors[path], size)
+
     def _create(self, path: str, size: int) -> None:
         if self._is_on_disk:
             descriptor = self._descriptors[path] = os.open(path, os.O_RDWR | os.O_CREAT | os.O_EXCL, 0o600)
-            if size > 0 and hasattr(os, "posix_fallocate"):
-                # A full disk would otherwise be a SIGBUS in the mapping.
-                os.posix_fallocate(descriptor, 0, size)
         else:
             descriptor = self._descriptors[path] = os.memfd_create("openlake-weights")
             os.symlink(f"/proc/{os.getpid()}/fd/{descriptor}", path)

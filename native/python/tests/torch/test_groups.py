@@ -232,7 +232,7 @@ def test_any_cut_of_a_tensor_fills_any_block():
 def test_without_a_group_ranks_start_at_different_files(prefix, monkeypatch):
     class Stopping(Client):
         def get_ranges_into(self, source, ranges, **options):
-            if not isinstance(ranges[0][1], bytearray):
+            if isinstance(ranges[0][1], torch.Tensor):
                 requested.setdefault(os.environ["RANK"], source.url)
                 raise InterruptedError
             return super().get_ranges_into(source, ranges, **options)

@@ -1,4 +1,4 @@
-"""Only the caller's thread has its GPU and its streams, and only it knows when it captures a CUDA graph. So no other may call PyTorch."""
+"""Only the caller's thread has its GPU and its streams, and knows when it captures a CUDA graph. No other may allocate or copy."""
 
 import subprocess
 import sys
@@ -11,14 +11,16 @@ import torch.distributed.checkpoint as dcp
 from openlake.torch import Chunk, StorageReader, StorageWriter, _checkpoint_writer, iter_tensors, load_file, load_model, save_model
 
 pytestmark = pytest.mark.filterwarnings("ignore:torch.distributed is")
-# They only describe a tensor.
-HARMLESS = {"numel", "element_size"}
+# They only describe or view a tensor on the host.
+HARMLESS = {"numel", "element_size", "detach", "as_strided", "view", "is_contiguous", "is_conj", "is_neg"}
 
 
-def test_the_threads_of_loads_and_saves_do_not_call_pytorch(prefix, monkeypatch):
+def test_the_threads_of_loads_and_saves_neither_allocate_nor_copy_tensors(prefix, monkeypatch):
     def profile(frame, event, function):
         owner = getattr(function, "__self__", None)
-        if event == "c_call" and (isinstance(owner, torch.Tensor) or (getattr(function, "__module__", None) or "").startswith("torch")):
+        is_of_torch = isinstance(owner, torch.Tensor) or (getattr(function, "__module__", None) or "").startswith("torch")
+        # The client exports tensors on the host.
+        if event == "c_call" and is_of_torch and frame.f_globals["__name__"] != "openlake._buffers":
             calls.add(function.__name__)
 
     calls, model = set(), torch.nn.Sequential(*(torch.nn.Linear(8, 8) for _ in range(3)))

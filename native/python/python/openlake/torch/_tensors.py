@@ -105,6 +105,11 @@ def is_buffer(tensor: torch.Tensor) -> bool:
     return on_known_device and tensor.is_contiguous() and not tensor.is_conj() and not tensor.is_neg()
 
 
+def bytes_of(tensor: torch.Tensor) -> torch.Tensor:
+    """A contiguous tensor as uint8."""
+    return tensor.detach().as_strided((tensor.numel(),), (1,)).view(torch.uint8)
+
+
 def copy_into(target: torch.Tensor, source: torch.Tensor) -> None:
     """Like Tensor.copy_ for plain tensors of one shape, and also for dtypes that have no copy kernel.
 

@@ -18,7 +18,19 @@ from .._buffers import export_all, fence_of, is_nvidia, region_of
 from .._native import Fence, Region
 from .._threads import Workers, result_of
 from ._process import Progress, progress_bar, staggered
-from ._tensors import CPU, allocate_if_room, batches, contiguous, copy_into, is_buffer, mark_changed, span_elements, synchronize, wait
+from ._tensors import (
+    CPU,
+    allocate_if_room,
+    batches,
+    bytes_of,
+    contiguous,
+    copy_into,
+    is_buffer,
+    mark_changed,
+    span_elements,
+    synchronize,
+    wait,
+)
 
 T = TypeVar("T")
 # Of an object. A tensor must be plain.
@@ -110,6 +122,18 @@ def begin_reads(reads: Sequence[Read]) -> list[Read]:
     return list(distinct.values())
 
 
+def _buffer_of(tensor: torch.Tensor, fence: Fence | None) -> torch.Tensor | Region:
+    """What any thread may pass to the client. Only the memory of a GPU must be exported before that."""
+    return bytes_of(tensor) if fence is None else region_of(tensor, fence)
+
+
+def _buffers_of(parts: Sequence[Part]) -> list[Part]:
+    on_gpu = iter(export_all([part for part in parts if isinstance(part, torch.Tensor) and part.is_cuda]))
+    return [
+        part if not isinstance(part, torch.Tensor) else cast(Region, next(on_gpu)) if part.is_cuda else bytes_of(part) for part in parts
+    ]
+
+
 class _Call(NamedTuple):
     """Ranges of one object, for one device."""
 
@@ -117,7 +141,7 @@ class _Call(NamedTuple):
     device: torch.device
     # After the work that may use the targets.
     fence: Fence | None
-    direct: list[tuple[int, Region]]
+    direct: list[tuple[int, torch.Tensor | Region]]
     staged: list[_Range]
 
 
@@ -147,7 +171,7 @@ class ReadQueue:
             fence = fence_of(device)
             limit = _STAGING_BYTES if fence is None else 2 * _STAGING_BYTES
             for batch in batches(ranges, lambda part: 0 if part.is_direct else part.size, limit):
-                direct = [(part.offset, region_of(part.target, fence)) for part in batch if part.is_direct]
+                direct = [(part.offset, _buffer_of(part.target, fence)) for part in batch if part.is_direct]
                 self._waiting.append(_Call(source, device, fence, direct, [part for part in batch if not part.is_direct]))
         self._start()
         return self._finished + len(self._running) + len(self._waiting)
@@ -166,7 +190,7 @@ class ReadQueue:
             if call.staged and sum(bool(staging) for _, staging, _ in self._running) == _THREADS:
                 return
             staging = [allocate_if_room((part.size // part.dtype.itemsize,), part.dtype, call.device) for part in call.staged]
-            staged = zip((part.offset for part in call.staged), export_all(staging), strict=True)
+            staged = zip((part.offset for part in call.staged), _buffers_of(staging), strict=True)
             future = self.workers.submit(self._read, self._waiting.popleft(), [*call.direct, *staged])
             self._running.append((call, staging, future))
 
@@ -183,7 +207,7 @@ class ReadQueue:
         synchronize(part.target for part in call.staged)
         if self._progress is not None:
             staged_bytes = sum(part.target.numel() * part.dtype.itemsize for part in call.staged)
-            self._progress(staged_bytes + sum(region.nbytes for _, region in call.direct))
+            self._progress(staged_bytes + sum(buffer.nbytes for _, buffer in call.direct))
 
 
 def in_read_order(items: Iterable[T], stored_of: Callable[[T], Stored]) -> Iterator[list[T]]:
@@ -220,7 +244,7 @@ def export_parts(parts: Sequence[Part]) -> list[Part]:
         return contiguous(tensor, CPU)
 
     buffers = [buffer_of(part) if isinstance(part, torch.Tensor) else part for part in parts if size_of(part) > 0]
-    return cast(list[Part], export_all(buffers or [b""]))
+    return _buffers_of(buffers or [b""])
 
 
 def write_object(client: Client, url: str, parts: Sequence[Part], progress: Progress | None) -> ObjectInfo:
