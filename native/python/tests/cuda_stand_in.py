@@ -58,11 +58,11 @@ class Stream:
         self.handle = _DEFAULT_STREAM if is_default else self._library.stream_new(device)
 
     def __enter__(self):
-        _current.handle = self.handle
+        self._previous, _current.handle = current_stream(), self.handle
         return self
 
     def __exit__(self, *exception):
-        _current.handle = _DEFAULT_STREAM
+        _current.handle = self._previous
 
     def set(self, is_held=False, is_capturing=False):
         self._library.stream_set(self._device, ctypes.c_size_t(self.handle), is_held, is_capturing)

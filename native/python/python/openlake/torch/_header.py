@@ -11,6 +11,7 @@ from typing import Any, NamedTuple
 import torch
 
 from .. import Client, ObjectInfo
+from ._process import without_collections
 from ._transfer import Stored, size_of
 
 # The limit of the safetensors library.
@@ -86,6 +87,7 @@ class Header:
         return Stored(self.source, self.data_offset + entry.begin, dtype, shape)
 
 
+@without_collections()
 def parse_json(url: str, field: str, text: bytes | bytearray) -> dict[str, object]:
     def without_duplicates(pairs: list[tuple[str, object]]) -> dict[str, object]:
         if len(members := dict(pairs)) < len(pairs):
@@ -125,6 +127,7 @@ def _parse_entry(url: str, name: str, fields: object) -> _Entry:
     return _Entry(code, shape, offsets[0], offsets[1])
 
 
+@without_collections()
 def _parse_entries(url: str, document: Mapping[str, Any]) -> dict[str, _Entry]:
     """In the order of their bytes. A model can have a hundred thousand tensors, but few kinds, and each kind is validated once."""
     kinds: dict[str, _Entry] = {}

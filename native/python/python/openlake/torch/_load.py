@@ -16,7 +16,7 @@ from ._exchange import ROUND_BYTES, exchange, fill, read_together, shared_elemen
 from ._group import Ranks, joined
 from ._header import Header
 from ._pretrained import unverified_buffers
-from ._process import client_or_default, progress_bar, staggered, warn
+from ._process import client_or_default, progress_bar, staggered, warn, without_collections
 from ._read_ahead import READ_AHEAD_BYTES, Allocator, Selected, Tensors, read_ahead
 from ._shards import find_files, find_tensors
 from ._slices import Selection, block_of
@@ -101,13 +101,14 @@ def _select(client: Client, url: str, names: _Names, slices: _Slices, ranks: Ran
     if missing := sorted(required - headers.keys()):
         raise KeyError(f"{url} has no tensor named {', '.join(missing)}")
     selected = []
-    for name in filter(is_selected, headers):
-        stored = headers[name].stored(name)
-        selection = slices(name, stored.shape) if callable(slices) else (slices or {}).get(name)
-        if selection is None:
-            selected.append(Selected.whole(name, stored))
-        else:
-            selected.append(Selected(name, stored, *block_of(name, stored.shape, selection)))
+    with without_collections():
+        for name in filter(is_selected, headers):
+            stored = headers[name].stored(name)
+            selection = slices(name, stored.shape) if callable(slices) else (slices or {}).get(name)
+            if selection is None:
+                selected.append(Selected.whole(name, stored))
+            else:
+                selected.append(Selected(name, stored, *block_of(name, stored.shape, selection)))
     if ranks is not None:
         ranks.check("names", [repr(each.name) for each in selected])
     return selected

@@ -1,10 +1,11 @@
 """What all of openlake.torch shares in a process: the default client, the rank, warnings, and progress bars."""
 
 import contextlib
+import gc
 import os
 import secrets
 import warnings
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import TypeVar
 
 import torch.distributed as dist
@@ -29,6 +30,18 @@ def staggered(files: Sequence[T]) -> list[T]:
     rank, world_size = known_ranks() or (0, 1)
     first = rank * len(files) // world_size if world_size > 1 else secrets.randbelow(len(files) or 1)
     return [*files[first:], *files[:first]]
+
+
+@contextlib.contextmanager
+def without_collections() -> Iterator[None]:
+    """For a short block that makes objects for each of many tensors. Each full garbage collection that these cause takes 0.1 s."""
+    was_enabled = gc.isenabled()
+    gc.disable()
+    try:
+        yield
+    finally:
+        if was_enabled:
+            gc.enable()
 
 
 def error_code(error: BaseException) -> str | None:

@@ -17,7 +17,7 @@ from .. import Client, ObjectInfo
 from .._buffers import export_all, fence_of, is_nvidia, region_of
 from .._native import Fence, Region
 from .._threads import Workers, result_of
-from ._process import Progress, progress_bar, staggered
+from ._process import Progress, progress_bar, staggered, without_collections
 from ._tensors import (
     CPU,
     allocate_if_room,
@@ -223,7 +223,9 @@ def in_read_order(items: Iterable[T], stored_of: Callable[[T], Stored]) -> Itera
 def read_batches(client: Client, reads: Iterable[Iterable[Read]], total_bytes: int, url: str, progress: bool) -> None:
     """`url` labels the progress bar."""
     with progress_bar("Loading", url, total_bytes, progress) as advance, ReadQueue(client, advance) as queue:
-        queue.finish(max(map(queue.add, reads), default=0))
+        with without_collections():
+            count = max(map(queue.add, reads), default=0)
+        queue.finish(count)
 
 
 def read_tensors(client: Client, reads: Sequence[Read], url: str, progress: bool) -> None:
