@@ -1,6 +1,6 @@
 """The one table of what this package patches in other packages, and of the private names that it reads from callers and the heap.
 
-It is frozen: where a library offers no interface, refuse the call or ask for an argument. test_internals.py enforces that.
+It takes no further library: where one offers no interface, refuse the call or ask for an argument. test_internals.py enforces that.
 """
 
 import inspect

@@ -1,13 +1,14 @@
 """The staging memory of asynchronous saves is reused, but never while anyone reads it. gpu/ has the copies themselves."""
 
 import collections
+import re
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 import torch
 import torch.distributed.checkpoint as dcp
-from local_cluster import wait_until
+from local_cluster import ROOT, wait_until
 
 from openlake.torch import BackgroundStager, StorageReader, StorageWriter, _staging, release_staging_memory
 
@@ -91,6 +92,13 @@ def test_the_staged_state_is_a_deep_copy_of_any_content(prefix, allocations):
     assert staged["steps"] == [1, 2] and staged["nested"]["pair"].other[1].item() is True
     # The tied weight has one place.
     assert allocations == [4 * 256]
+
+
+def test_the_examples_of_the_manual(prefix):
+    section = (ROOT / "docs/operating/pytorch.md").read_text().partition("### Saving while training continues")[2].partition("\n###")[0]
+    for code in re.findall(r"^```python\n(.*?)^```", section, re.DOTALL | re.MULTILINE):
+        exec(code.replace("s3://checkpoints/run-7/", prefix), {"state": {"a": torch.ones(256)}})
+    assert stored(prefix + "step-1300") == stored(prefix + "step-1400") == [1]
 
 
 def test_the_background_stager_needs_the_writer():
