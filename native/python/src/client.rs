@@ -3,11 +3,10 @@
 use crate::gpu::open_gpu;
 use crate::memory::{Memory, disjoint_groups};
 use crate::new_bytes::{BytesAllocator, NewBytes};
-use crate::operation::{exception, raise, run};
+use crate::operation::{call_back, exception, raise, run};
 use crate::stats::describe;
 use openlake_client::{
-    Buffer, CaBundle, Call, Cluster, ClusterIdentity, Config, Credentials, Custom, Endpoint, Error, Existing, Listing, ObjectInfo,
-    Transport,
+    Buffer, CaBundle, Call, Cluster, ClusterIdentity, Config, Credentials, Custom, Endpoint, Existing, Listing, ObjectInfo, Transport,
 };
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
@@ -189,10 +188,11 @@ impl Client {
         watch: Py<PyAny>,
         url: &str,
         buffers: Vec<Bound<'_, PyAny>>,
-        mode: &str,
+        mode: (String, Option<Py<PyAny>>),
         headers: Pairs,
     ) -> PyResult<(Version, bool)> {
-        let existing = match mode {
+        let (mode, before_commit) = mode;
+        let existing = match mode.as_str() {
             "once" => Existing::ReplaceOnce,
             _ => existing(mode == "exclusive"),
         };
@@ -200,10 +200,17 @@ impl Client {
         let sources = sources.collect::<PyResult<Vec<_>>>()?;
         let slices: Vec<Buffer<'_>> = sources.iter().map(Memory::as_source).collect();
         let total_bytes = slices.iter().map(|slice| slice.len()).sum();
-        let info = self.transfer(py, &watch, total_bytes, |call| {
+        let mut raised = None;
+        let result = self.transfer(py, &watch, total_bytes, |call| {
             call.set_waits_for_sets(mode != "movable");
-            self.client.put(call, url, &slices, existing, &headers)
-        })?;
+            let hook = &mut || {
+                before_commit
+                    .as_ref()
+                    .map_or(Ok(()), |hook| call_back(&mut raised, |py| hook.call0(py)))
+            };
+            self.client.put_with_hook(call, url, &slices, existing, &headers, hook)
+        });
+        let info = raised.map_or(result, Err)?;
         let in_cache = info.in_cache;
         Ok((version_of(info), in_cache))
     }
@@ -338,10 +345,7 @@ impl Client {
         let mut raised = None;
         let result = run(py, &watch, 0, |call| {
             self.client.read_whole(call, url, etag, &mut |chunk| {
-                let written = Python::try_attach(|py| write.call1(py, (PyBytes::new(py, chunk),)).map(drop));
-                written
-                    .and_then(|written| written.map_err(|error| raised = Some(error)).ok())
-                    .ok_or_else(Error::cancelled)
+                call_back(&mut raised, |py| write.call1(py, (PyBytes::new(py, chunk),)))
             })
         });
         raised.map_or(result, Err)

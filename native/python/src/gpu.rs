@@ -62,19 +62,30 @@ impl RelaxedCapture {
 
 /// With a GPU, it is pinned if that is possible.
 #[pyclass(frozen, module = "openlake._native")]
-pub(crate) struct HostBuffer(HostMemory);
+pub(crate) struct HostBuffer {
+    memory: Option<HostMemory>,
+    #[pyo3(get)]
+    address: usize,
+}
 
 #[pymethods]
 impl HostBuffer {
     #[new]
     fn new(py: Python<'_>, size: usize, ordinal: Option<u32>) -> PyResult<HostBuffer> {
         let gpu = ordinal.map(|ordinal| open_gpu(py, ordinal)).transpose()?;
-        or_raise(py, py.detach(|| HostMemory::new(size, gpu))).map(HostBuffer)
+        let memory = or_raise(py, py.detach(|| HostMemory::new(size, gpu)))?;
+        Ok(HostBuffer {
+            address: memory.address(),
+            memory: Some(memory),
+        })
     }
+}
 
-    #[getter]
-    fn address(&self) -> usize {
-        self.0.address()
+impl Drop for HostBuffer {
+    fn drop(&mut self) {
+        let memory = self.memory.take();
+        // Unpinning can wait for the whole GPU, which must not stop the other threads.
+        Python::try_attach(|py| py.detach(|| drop(memory)));
     }
 }
 

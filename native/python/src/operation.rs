@@ -30,6 +30,14 @@ pub(crate) fn raise(py: Python<'_>, error: &Error) -> PyErr {
     exception(py, error).map_or_else(|failure| failure, PyErr::from_value)
 }
 
+/// Runs Python code within an operation. Its exception cancels the operation, and is left in `raised`.
+pub(crate) fn call_back(raised: &mut Option<PyErr>, code: impl FnOnce(Python<'_>) -> PyResult<Py<PyAny>>) -> openlake_client::Result<()> {
+    let result = Python::try_attach(|py| code(py).map(drop));
+    result
+        .and_then(|result| result.map_err(|error| *raised = Some(error)).ok())
+        .ok_or_else(Error::cancelled)
+}
+
 /// Calls `watch` on this thread about every 50 ms with the newly completed bytes. They add up to at most `total_bytes`, even if a read
 /// restarts. An exception from `watch` or from a signal handler cancels the operation, and is raised after its threads have ended.
 pub(crate) fn run<T: Send>(

@@ -24,8 +24,9 @@ class Blocks:
     """A paged cache in which a random half of the blocks is saved, and loaded into the other half."""
 
     def __init__(self) -> None:
-        shape = (2 * _BLOCKS, 2, 16, 8, 128)
-        self._layers = {f"layers.{number}": torch.randn(shape, dtype=torch.bfloat16, device=DEVICE) for number in range(_LAYERS)}
+        # As in vLLM, the tokens of a block are outermost in memory, and its heads in the shape.
+        layers = (torch.randn((2 * _BLOCKS, 16, 8, 256), dtype=torch.bfloat16, device=DEVICE) for _ in range(_LAYERS))
+        self._layers = {f"layers.{number}": layer.transpose(1, 2) for number, layer in enumerate(layers)}
         self._cache = PagedCache(self._layers, 2 * _BLOCKS)
         self._sources, self._targets = torch.randperm(2 * _BLOCKS).view(2, -1, _BATCH_BLOCKS).tolist()
         self._store, self._pool = openlake.BlockStore(f"{_BUCKET}/blocks", **CLIENT_OPTIONS), ThreadPoolExecutor(16)
@@ -61,7 +62,9 @@ class Blocks:
         for layer in self._layers.values():
             layer.index_fill_(0, targets, -1)
         # Overwrites the staging buffers that the allocator has cached, which hold the correct bytes.
+        synchronize()
         stagings = [self._cache.gather(block_ids) for block_ids in self._targets]
+        stagings += [self._cache.new_staging(_BATCH_BLOCKS).fill_(0xA5) for _ in self._targets]
         synchronize()
         stagings.clear()
 

@@ -1,5 +1,7 @@
 """The model through transformers."""
 
+import uuid
+
 import torch
 import transformers
 from device import DEVICE, elapsed_seconds, size_of, synchronize, verify_loaded
@@ -48,5 +50,13 @@ def pretrained() -> None:
         check=lambda _: verify_loaded(load(client, _SAVED), weights),
         ratios=[Ratio(tcp_floor(), at_least=0.45)],
         with_host_memory=True,
+    )
+    throughput(
+        "save_pretrained over another model",
+        size,
+        lambda: openlake.transformers.save_pretrained(model, _SAVED, client=client, progress=False),
+        prepare=lambda: model.config.update({"revision_id": uuid.uuid4().hex}),
+        check=lambda _: verify_loaded(load(client, _SAVED), weights),
+        ratios=[Ratio(tcp_floor(), at_least=0.45)],
     )
     delete_all(client, _SAVED)

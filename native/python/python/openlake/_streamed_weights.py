@@ -14,7 +14,7 @@ from ._client import Client
 from ._engine import cancellation
 from .torch._header import Header
 from .torch._read_ahead import READ_AHEAD_BYTES, Selected, read_ahead
-from .torch._tensors import CPU, allocate
+from .torch._tensors import CPU, allocate_if_room
 from .torch._transfer import Read, read_tensors
 
 _PARAMETERS = ["model", "state_dict", "checkpoint_files", "load_config"]
@@ -78,7 +78,7 @@ class _Stream:
         self._lock, self._closed = threading.Lock(), threading.Event()
 
     def _allocate(self, group: Sequence[Selected]) -> list[torch.Tensor]:
-        return [allocate(each.lengths, each.stored.dtype, self._devices[each.name]) for each in group]
+        return [allocate_if_room(each.lengths, each.stored.dtype, self._devices[each.name]) for each in group]
 
     def take(self, wanted: Selected) -> torch.Tensor:
         # Ctrl-C reaches only the main thread, which then closes the stream.

@@ -97,14 +97,8 @@ class Upload:
         return self._engine(), self._begin(), len(self._parts) + len(self._sending) + 1, self._buffer, self._filled
 
     def _start_part(self) -> None:
-        part = self._next_part()
-        try:
-            self._sending.append((self._workers.submit(_upload_part, *part), self._buffer))
-        except RuntimeError:
-            # No thread takes work once the interpreter has begun to exit.
-            self._finish_parts()
-        else:
-            self._buffer, self._filled = self._await_part() if len(self._sending) >= _PARTS_IN_FLIGHT else bytearray(), 0
+        self._sending.append((self._workers.submit(_upload_part, *self._next_part()), self._buffer))
+        self._buffer, self._filled = self._await_part() if len(self._sending) >= _PARTS_IN_FLIGHT else bytearray(), 0
 
     def _await_part(self) -> bytearray:
         future, buffer = self._sending.popleft()
@@ -153,7 +147,7 @@ class Upload:
         if self._id is None:
             headers = list((self._headers | self._condition).items())
             mode: PutMode = "exclusive" if self.is_exclusive else "replace"
-            version, in_cache = engine.native.put_from(engine.start(), self.url, [self._buffer], mode, headers)
+            version, in_cache = engine.native.put_from(engine.start(), self.url, [self._buffer], (mode, None), headers)
         else:
             self._finish_parts()
             conditions = list(self._condition.items())

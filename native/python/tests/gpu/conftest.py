@@ -54,7 +54,10 @@ def stream(device):
     return torch.cuda.stream(torch.cuda.Stream(device) if device.type == "cuda" else None)
 
 
-@pytest.fixture
+@pytest.fixture(params=["cold", "warm"] if DEVICE.type == "cuda" else ["cold"])
 def delay(device):
-    """Keeps the current stream busy for about so many seconds, so that a transfer which does not follow it gets old bytes."""
+    """Keeps the current stream busy for about so many seconds, so that a transfer which does not follow it gets old bytes.
+
+    Its tests run twice, because a kernel's first launch can wait for the whole GPU, and would hide a missing wait.
+    """
     return lambda seconds=0.2: torch.cuda._sleep(int(seconds * 2e9)) if device.type == "cuda" else None

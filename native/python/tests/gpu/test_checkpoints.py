@@ -4,6 +4,7 @@ import pytest
 import torch
 import torch.distributed as dist
 import torch.distributed.checkpoint as dcp
+from local_cluster import wait_until
 from torch.distributed.tensor import Shard, distribute_tensor, init_device_mesh
 
 from openlake.torch import BackgroundStager, StorageReader, StorageWriter, release_staging_memory
@@ -76,4 +77,4 @@ def test_the_staging_memory_is_pinned_once_until_it_is_released(client, prefix, 
         assert size <= pinned_bytes() - ring_bytes <= size + 256 * len(weights)
     dcp.async_save(weights, storage_writer=StorageWriter(prefix)).result()
     release_staging_memory()
-    assert pinned_bytes() == ring_bytes == 512 << 20
+    wait_until("the save's thread to drop the staged tensors", lambda: pinned_bytes() == ring_bytes == 512 << 20, seconds=30)

@@ -82,6 +82,15 @@ def test_models_move_only_through_the_ring(cuda, gpu, client, prefix):
     assert (gpu.own_copies, cuda.count("allocations"), cuda.count("unpins"), cuda.count("blocked_queries")) == ([], 0, 0, 0)
 
 
+def test_an_engine_that_keeps_its_tensors_keeps_half_of_its_free_memory(gpu, client, prefix):
+    save_file(WEIGHTS, prefix)
+    gpu.free_bytes = 8 << 30
+    tensors = iter_as_engines(client, [prefix], lambda _: True, read_ahead_bytes=1)
+    assert next(tensors)[1].is_cuda
+    gpu.free_bytes = 4 << 30
+    assert all(tensor.is_cpu for _, tensor in tensors)
+
+
 def test_on_a_full_gpu_engines_get_host_tensors_and_the_host_converts(gpu, client, prefix):
     save_file(WEIGHTS, prefix)
     wide = module_of(on(gpu, {name: torch.zeros(tensor.shape) for name, tensor in WEIGHTS.items()}))

@@ -205,19 +205,26 @@ def iter_as_engines(
             if last.get(name) is header
         ]
     device = torch.device("cuda", torch.cuda.current_device()) if uses_cuda() else CPU
-    return _start_stream(client, selected, CPU, functools.partial(_allocate_for_engine, device), urls[0], read_ahead_bytes, progress, group)
+    return _start_stream(client, selected, CPU, _allocator_for_engine(device), urls[0], read_ahead_bytes, progress, group)
 
 
 def _allocate_on(device: torch.device, group: Sequence[Selected]) -> list[torch.Tensor]:
     return [allocate_unpooled(each.lengths, each.stored.dtype, device) for each in group]
 
 
-def _allocate_for_engine(device: torch.device, group: Sequence[Selected]) -> list[torch.Tensor]:
-    size = sum(map(Selected.size, group))
-    if is_nvidia(device) and free_bytes(device) >= size + max(size, _ENGINE_RESERVE_BYTES):
-        with contextlib.suppress(torch.cuda.OutOfMemoryError):
-            return _allocate_on(device, group)
-    return _allocate_on(CPU, group)
+def _allocator_for_engine(device: torch.device) -> Allocator:
+    if not is_nvidia(device):
+        return functools.partial(_allocate_on, CPU)
+    # Some models collect all tensors before they use the first, and would fill the GPU.
+    reserve_bytes = max(free_bytes(device) // 2, _ENGINE_RESERVE_BYTES)
+
+    def new(group: Sequence[Selected]) -> list[torch.Tensor]:
+        if free_bytes(device) - sum(map(Selected.size, group)) >= reserve_bytes:
+            with contextlib.suppress(torch.cuda.OutOfMemoryError):
+                return _allocate_on(device, group)
+        return _allocate_on(CPU, group)
+
+    return new
 
 
 def _start_stream(

@@ -86,7 +86,7 @@ os.register_at_fork(after_in_child=lambda: globals().update(_memory=_Memory()))
 
 
 def release_staging_memory() -> None:
-    """Frees the host memory that `async_save` keeps for the next save. It first waits until a save in progress has written its data."""
+    """Frees the host memory that `async_save` keeps for the next save. It first waits for a save that is still writing its data."""
     with _memory.lock:
         _memory.wait_until_free()
         _memory.buffer = None

@@ -16,6 +16,7 @@ from .._publish.plan import plan_publish
 from .._publish.remote import observe_remote
 from .._publish.steps import Step
 from .._publish.target import Target
+from .._put_mode import putting
 from .._threads import in_parallel
 from .._weight_names import CONSOLIDATED, INDEX, INDEX_NAME, SHARD, SINGLE_NAME, whole_name
 from .._write_quorum import require_writable
@@ -24,7 +25,7 @@ from ._late_requests import commit_once, delete_once
 from ._outages import delete_available, write_under_any_name
 from ._process import Progress, progress_bar, warn, warn_if_cache
 from ._shards import if_visible
-from ._transfer import size_of, stream_object, write_object
+from ._transfer import size_of, write_object
 
 # One page of a listing.
 _MAX_LISTED = 1000
@@ -102,8 +103,14 @@ class _Save(Executor):
         parts = self._parts_of(name)
         self.begin(name)
         if name in self.gates and _total_bytes(parts) > _PART_BYTES:
-            close_gate = functools.partial(self.before_commit, name)
-            return stream_object(self._client, url, parts, self._advance, close_gate)
+
+            def close_gate() -> None:
+                # Its own writes have no hook.
+                with putting("replace"):
+                    self.before_commit(name)
+
+            with putting("replace", close_gate):
+                return write_object(self._client, url, parts, self._advance)
         self.before_commit(name)
         write = functools.partial(write_object, self._client, url, parts, self._advance)
         return commit_once(write) if INDEX.fullmatch(name) else write()

@@ -4,7 +4,6 @@ Every call to PyTorch is made on the caller's thread, which has the caller's str
 """
 
 import contextlib
-import ctypes
 import math
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -252,23 +251,6 @@ def export_parts(parts: Sequence[Part]) -> list[Part]:
 def write_object(client: Client, url: str, parts: Sequence[Part], progress: Progress | None) -> ObjectInfo:
     """Stores the concatenation of the parts, the tensors in row-major order."""
     return client.put_from(url, export_parts(parts), progress=progress)
-
-
-def stream_object(
-    client: Client, url: str, parts: Sequence[bytes | torch.Tensor], progress: Progress | None, before_commit: Callable[[], None]
-) -> ObjectInfo:
-    """Slower than `write_object`, but the caller can act between the upload and the moment at which readers see it."""
-    with client.open(url, "wb") as file:
-        for part in filter(size_of, parts):
-            if isinstance(part, torch.Tensor):
-                copy = contiguous(part, CPU)
-                file.write((ctypes.c_char * size_of(copy)).from_address(copy.data_ptr()))
-            else:
-                file.write(part)
-            (progress or int)(size_of(part))
-        before_commit()
-    assert file.info is not None
-    return file.info
 
 
 def size_of(part: Part) -> int:
