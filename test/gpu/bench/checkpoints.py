@@ -83,8 +83,7 @@ def training() -> None:
         return {"storage_writer": StorageWriter(_URL, client=client, progress=False)}
 
     def recipe() -> dict[str, object]:
-        writer = StorageWriter(_URL, client=client, progress=False)
-        return {"storage_writer": writer, "async_stager": BackgroundStager(writer)}
+        return {**default(), "async_stager": BackgroundStager()}
 
     def our_reader() -> StorageReader:
         return StorageReader(_URL, client=client, progress=False)

@@ -60,6 +60,9 @@ def _awaitable(
     run.__qualname__ = chosen.__qualname__
     if sys.version_info >= (3, 12):
         inspect.markcoroutinefunction(chosen)
+    else:
+        # What asyncio and unittest.mock look for.
+        vars(chosen)["_is_coroutine"] = vars(asyncio.coroutines)["_is_coroutine"]
     return chosen
 
 

@@ -170,7 +170,8 @@ class PretrainedFolder:
                 ranks.check("the model's files", [f"{info.url} with the ETag {info.etag}" for info in weights.values()])
             for name, info in weights.items():
                 self._create(local_path(self.path, name), info.size)
-            self._fill({name: info for name, info in weights.items() if name not in streamed}, ranks)
+            if whole := {name: info for name, info in weights.items() if name not in streamed}:
+                self._fill(whole, ranks)
             with offering(self._with_headers(streamed)) if streamed else contextlib.nullcontext():
                 yield
         finally:

@@ -44,7 +44,7 @@ def test_in_the_background_only_large_tensors_must_wait_for_the_staging(prefix, 
     with stream:
         delay()
         torch._foreach_neg_([*weights.values()])
-        response = dcp.async_save(weights, storage_writer=writer, async_stager=BackgroundStager(writer))
+        response = dcp.async_save(weights, storage_writer=writer, async_stager=BackgroundStager())
         weights["w2"].zero_()
         response.staging_completion.result()
         torch._foreach_zero_([*weights.values()])

@@ -161,7 +161,7 @@ def test_work_in_the_background_leaves_the_capture_of_its_callers_stream_valid(p
     with stream:
         tensors = iter_tensors(prefix, device, read_ahead_bytes=64 << 20)
         first = next(tensors)
-        saving = dcp.async_save(weights, storage_writer=writer, async_stager=BackgroundStager(writer))
+        saving = dcp.async_save(weights, storage_writer=writer, async_stager=BackgroundStager())
         # Unlike `torch.cuda.graph`, this does not wait for the GPU first.
         graph.capture_begin()
         counter.add_(1)

@@ -230,7 +230,7 @@ def test_every_class_works_after_a_fork_and_a_pickle(prefix):
         Chunk(0, 1, 2),
         SafetensorsError("invalid"),
     ]
-    stager = pickle.loads(pickle.dumps(openlake.torch.BackgroundStager(instances[0])))
+    stager = pickle.loads(pickle.dumps(openlake.torch.BackgroundStager()))
     assert {type(each).__name__ for each in (*instances, stager)} == {name for name in openlake.torch.__all__ if name[0].isupper()}
 
     def use(value, writer, reader, iterable, indexed, *values):

@@ -136,7 +136,7 @@ def test_asynchronous_saves_pin_once_and_copy_each_tensor_once(cuda, gpu, client
     cuda.set(copies=0, submissions=0)
     for step in range(3):
         writer = StorageWriter(f"{prefix}{step}")
-        response = dcp.async_save(state, storage_writer=writer, async_stager=BackgroundStager(writer) if in_background else None)
+        response = dcp.async_save(state, storage_writer=writer, async_stager=BackgroundStager() if in_background else None)
         if in_background:
             state["w1"].zero_()
             response.staging_completion.result()

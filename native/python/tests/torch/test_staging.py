@@ -1,16 +1,21 @@
 """The staging memory of asynchronous saves is reused, but never while anyone reads it. gpu/ has the copies themselves."""
 
 import collections
+import dataclasses
+import pickle
 import re
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 import torch
+import torch.distributed as dist
 import torch.distributed.checkpoint as dcp
 from local_cluster import ROOT, wait_until
+from torch.distributed.tensor import DTensor, Shard, init_device_mesh
+from torch.distributed.tensor._shards_wrapper import LocalShardsWrapper
 
-from openlake.torch import BackgroundStager, StorageReader, StorageWriter, _staging, release_staging_memory
+from openlake.torch import StorageReader, StorageWriter, _staging, release_staging_memory
 
 pytestmark = pytest.mark.filterwarnings("ignore:torch.distributed is")
 
@@ -101,6 +106,43 @@ def test_the_examples_of_the_manual(prefix):
     assert stored(prefix + "step-1300") == stored(prefix + "step-1400") == [1]
 
 
-def test_the_background_stager_needs_the_writer():
-    with pytest.raises(TypeError, match="writer is a str: expected the openlake.torch.StorageWriter"):
-        BackgroundStager("s3://bucket/step")
+def test_the_end_of_a_save_frees_no_later_state_of_the_same_writer(prefix):
+    class Late(StorageWriter):
+        def finish(self, metadata, results):
+            second_is_staged.wait()
+            super().finish(metadata, results)
+
+    second_is_staged, writer = threading.Event(), Late(prefix)
+    first = dcp.async_save({"a": torch.ones(256)}, storage_writer=writer)
+    kept = writer.stage({"a": torch.full((256,), 2.0)})
+    second_is_staged.set()
+    first.result()
+    assert not kept.use.has_ended() and kept.use.saver is None
+    # A save in another process gets a plain dict.
+    assert type(pickle.loads(pickle.dumps(kept))) is dict
+
+
+@dataclasses.dataclass
+class Holder:
+    value: torch.Tensor
+
+
+def test_attributes_of_tensors_and_tensors_in_other_objects_are_staged(prefix, allocations):
+    shard = torch.ones(4)
+    shard.global_shape = (8,)
+    staged = StorageWriter(prefix).stage({"shard": shard, "holder": Holder(torch.ones(2, requires_grad=True) * 2)})
+    assert staged["shard"].global_shape == (8,) and staged["holder"].value.tolist() == [2, 2] and allocations == [2 * 256]
+
+
+def test_a_dtensor_over_another_subclass_is_left_to_pytorch(prefix):
+    dist.init_process_group("gloo", store=dist.HashStore(), rank=0, world_size=1)
+    try:
+        local, mesh = torch.ones(4, 2), init_device_mesh("cpu", (1,))
+        tensor = DTensor.from_local(LocalShardsWrapper([local], [(0, 0)]), mesh, [Shard(0)], shape=local.shape, stride=(2, 1))
+        saving = dcp.async_save({"a": tensor}, storage_writer=StorageWriter(prefix))
+        local.zero_()
+        saving.result()
+    finally:
+        dist.destroy_process_group()
+    dcp.load(state := {"a": torch.zeros(4, 2)}, storage_reader=StorageReader(prefix))
+    assert state["a"].eq(1).all()

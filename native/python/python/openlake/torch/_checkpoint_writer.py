@@ -43,7 +43,7 @@ from ._checkpoint_format import (
 from ._late_requests import commit_once, delete_once
 from ._outages import delete_available, write_under_any_name
 from ._process import Progress, client_or_default, error_code, progress_bar, warn_if_cache
-from ._staging import State, note_data_written, note_save_began, release_staging_memory, stage, stage_in_background
+from ._staging import State, note_data_written, release_staging_memory, stage, stage_in_background
 from ._tensors import batches, check_memory, is_plain, relaxed_capture
 from ._transfer import Part, export_parts, size_of
 
@@ -254,14 +254,12 @@ class StorageWriter(storage.StorageWriter, AsyncStager):
         return is_checkpoint_url(checkpoint_id)
 
     def stage(self, state_dict: State) -> State:
-        return stage(self, state_dict)
+        return stage(state_dict)
 
     def close(self) -> None:
         release_staging_memory()
 
     def storage_meta(self) -> StorageMeta:
-        # A save calls this first.
-        note_save_began(self)
         return StorageMeta(checkpoint_id=self.checkpoint_id, save_id=self._save_id)
 
     def set_up_storage_writer(self, is_coordinator: bool, *args: Any, **kwargs: Any) -> None:
@@ -318,20 +316,12 @@ class BackgroundStager(AsyncStager):
 
     Until `staging_completion` of its result has ended, GPU tensors of more than 256 KiB must not change. So wait for that before the next
     optimizer step. It needs PyTorch 2.9 or newer.
-
-    Args:
-        writer: The `storage_writer` of the same call.
     """
 
     _synchronize_after_execute = False
 
-    def __init__(self, writer: StorageWriter) -> None:
-        if not isinstance(writer, StorageWriter):
-            raise TypeError(f"writer is a {type(writer).__name__}: expected the openlake.torch.StorageWriter of the save")
-        self._writer = writer
-
     def stage(self, state_dict: State) -> "concurrent.futures.Future[State]":
-        return stage_in_background(self._writer, state_dict)
+        return stage_in_background(state_dict)
 
     def close(self) -> None:
         release_staging_memory()

@@ -7,16 +7,15 @@ import os
 import threading
 import time
 import weakref
-from collections.abc import Iterator, Mapping
 from concurrent.futures import Future
 from typing import Any
 
 import torch
-from torch.distributed.checkpoint.staging import BlockingAsyncStager
 
 from .._buffers import fence_of, is_nvidia, region_of
 from .._native import HostBuffer, Region
-from ._tensors import check_memory, copy_into, copy_regions, is_buffer, is_plain, relaxed_capture
+from ._state_tensors import counterpart_of, distinct_sources, tensors_in
+from ._tensors import copy_into, copy_regions, is_buffer
 
 State = dict[str, Any]
 # For each GPU, targets and sources.
@@ -31,10 +30,9 @@ _POLL_SECONDS = 0.05
 
 
 class _Use:
-    """One staged state in the memory. PyTorch does not tell a stager when a save has ended, so its writer does."""
+    """One staged state in the memory. PyTorch does not tell a stager when a save has ended, so it follows the thread that saves it."""
 
-    def __init__(self, writer: object, view: object) -> None:
-        self.writer = weakref.ref(writer)
+    def __init__(self, view: object) -> None:
         self.stager = threading.current_thread()
         self.saver: threading.Thread | None = None
         self.copied_at: float | None = None
@@ -48,6 +46,20 @@ class _Use:
 
     def is_kept(self) -> bool:
         return self.saver is None and self.copied_at is not None and time.monotonic() - self.copied_at > _BEGIN_SECONDS
+
+
+class _Staged(dict[str, Any]):
+    """A save begins by reading the items of its state, which tells whose thread it is, whatever its writer and whenever it begins."""
+
+    use: _Use
+
+    def items(self) -> Any:
+        if self.use.saver is None and threading.current_thread() is not self.use.stager:
+            self.use.saver = threading.current_thread()
+        return super().items()
+
+    def __reduce__(self) -> tuple[object, ...]:
+        return dict, (list(super().items()),)
 
 
 class _Memory:
@@ -67,7 +79,7 @@ class _Memory:
             self.use.ended.wait(_POLL_SECONDS)
         self.use = None
 
-    def take(self, writer: object, size: int, gpu: int | None) -> tuple[memoryview, _Use]:
+    def take(self, size: int, gpu: int | None) -> tuple[memoryview, _Use]:
         with self.lock:
             self.wait_until_free()
             if self.buffer is None or size > self.size or gpu is not None and not self.is_for_gpu:
@@ -76,7 +88,7 @@ class _Memory:
                 self.buffer, self.size, self.is_for_gpu = HostBuffer(size, gpu), size, gpu is not None
             view = (ctypes.c_char * size).from_address(self.buffer.address)
             vars(view)["buffer"] = self.buffer
-            self.use = _Use(writer, view)
+            self.use = _Use(view)
             return memoryview(view).cast("B"), self.use
 
 
@@ -92,64 +104,10 @@ def release_staging_memory() -> None:
         _memory.buffer = None
 
 
-def note_save_began(writer: object) -> None:
-    use, thread = _memory.use, threading.current_thread()
-    if use is not None and use.writer() is writer and use.saver is None and use.copied_at is not None and thread is not use.stager:
-        use.saver = thread
-
-
 def note_data_written() -> None:
+    """The save on this thread no longer reads its state."""
     if (use := _memory.use) is not None and use.saver is threading.current_thread():
         use.ended.set()
-
-
-def _tensors_in(value: object, name: str) -> Iterator[tuple[str, torch.Tensor]]:
-    if isinstance(value, torch.Tensor):
-        yield name, value
-    elif isinstance(value, Mapping | list | tuple):
-        for key, item in value.items() if isinstance(value, Mapping) else enumerate(value):
-            yield from _tensors_in(item, f"{name}.{key}" if name else str(key))
-
-
-def _parts_of(tensor: Any) -> tuple[dict[str, Any], Any] | None:
-    """What a DTensor consists of, and the rest that is needed to make another."""
-    if not (hasattr(tensor, "to_local") and hasattr(tensor, "__tensor_flatten__")):
-        return None
-    names, context = tensor.__tensor_flatten__()
-    return {name: getattr(tensor, name) for name in names}, context
-
-
-def _identity(tensor: torch.Tensor) -> object:
-    """Tied weights are staged once."""
-    return tensor.device, tensor.data_ptr(), tensor.dtype, tensor.shape, tensor.stride(), tensor.is_conj(), tensor.is_neg()
-
-
-def _has_bytes(tensor: torch.Tensor) -> bool:
-    return is_plain(tensor) and tensor.numel() > 0 and not tensor.is_meta
-
-
-def _counterpart(tensor: Any, staged: Mapping[object, torch.Tensor]) -> Any:
-    """What takes the place of a tensor in the staged state."""
-    if _has_bytes(tensor):
-        return staged[_identity(tensor)].detach().requires_grad_(tensor.requires_grad)
-    if (parts := _parts_of(tensor)) is not None:
-        inner = {name: _counterpart(part, staged) if isinstance(part, torch.Tensor) else part for name, part in parts[0].items()}
-        return type(tensor).__tensor_unflatten__(inner, parts[1], tensor.shape, tensor.stride())
-    if hasattr(tensor, "local_shards"):
-        return BlockingAsyncStager().stage({"": tensor})[""]
-    with relaxed_capture(tensor.device):
-        return tensor if tensor.is_meta else tensor.detach().to("cpu", copy=True)
-
-
-def _distinct_sources(found: list[tuple[str, torch.Tensor]]) -> dict[object, torch.Tensor]:
-    sources = {}
-    for name, outer in found:
-        parts = _parts_of(outer)
-        for tensor in (outer,) if parts is None else parts[0].values():
-            if isinstance(tensor, torch.Tensor) and _has_bytes(tensor):
-                check_memory(name, tensor)
-                sources[_identity(tensor)] = tensor
-    return sources
 
 
 def _copy(copies: _Copies) -> None:
@@ -157,13 +115,13 @@ def _copy(copies: _Copies) -> None:
         copy_regions(gpu, pairs)
 
 
-def _prepare(writer: object, state: State, in_background: bool) -> tuple[State, _Use, _Copies]:
+def _prepare(state: State, in_background: bool) -> tuple[State, _Use, _Copies]:
     """Returns the copies that are left for the background."""
-    found = list(_tensors_in(state, ""))
-    sources = _distinct_sources(found)
+    found = list(tensors_in(state, ""))
+    sources = distinct_sources(found)
     offsets = [0, *itertools.accumulate(tensor.nbytes + -tensor.nbytes % _ALIGNMENT_BYTES for tensor in sources.values())]
     gpus = list(filter(is_nvidia, dict.fromkeys(tensor.device for tensor in sources.values())))
-    memory, use = _memory.take(writer, max(offsets[-1], 1), gpus[0].index if gpus else None)
+    memory, use = _memory.take(max(offsets[-1], 1), gpus[0].index if gpus else None)
     try:
         fences, staged = {gpu: fence_of(gpu) for gpu in gpus}, {}
         now: _Copies = {}
@@ -177,22 +135,24 @@ def _prepare(writer: object, state: State, in_background: bool) -> tuple[State, 
             else:
                 copy_into(target, source.detach())
         _copy(now)
-        return copy.deepcopy(state, {id(tensor): _counterpart(tensor, staged) for _, tensor in found}), use, later
+        result = _Staged(copy.deepcopy(state, {id(tensor): counterpart_of(tensor, staged) for _, tensor in found}))
+        result.use = use
+        return result, use, later
     except BaseException:
         use.ended.set()
         raise
 
 
-def stage(writer: object, state: State) -> State:
+def stage(state: State) -> State:
     """A copy of the state on the host. It first waits until the previous save has written its data."""
-    staged, use, _ = _prepare(writer, state, False)
+    staged, use, _ = _prepare(state, False)
     use.copied_at = time.monotonic()
     return staged
 
 
-def stage_in_background(writer: object, state: State) -> "Future[State]":
+def stage_in_background(state: State) -> "Future[State]":
     """As `stage`, but another thread copies the large tensors of GPUs."""
-    staged, use, copies = _prepare(writer, state, True)
+    staged, use, copies = _prepare(state, True)
     future = Future[State]()
 
     def finish() -> None:
