@@ -24,7 +24,7 @@ from ._streamed_weights import StreamedFiles, can_stream, offering
 from ._threads import in_parallel
 from .torch._exchange import read_together
 from .torch._group import Ranks
-from .torch._header import Header, read_header
+from .torch._header import Header, SafetensorsError, read_header
 from .torch._shards import INDEX_SUFFIX, find_files, if_visible
 from .torch._transfer import Read, Stored
 
@@ -164,15 +164,15 @@ class PretrainedFolder:
         """
         is_streamed = may_stream and ranks is None and self._can_stream()
         names = [name for name in weights if name.endswith(".safetensors") and name not in _ADAPTER_NAMES] if is_streamed else []
-        streamed = {name: weights[name] for name in names}
         try:
             if ranks is not None:
                 ranks.check("the model's files", [f"{info.url} with the ETag {info.etag}" for info in weights.values()])
             for name, info in weights.items():
                 self._create(local_path(self.path, name), info.size)
-            if whole := {name: info for name, info in weights.items() if name not in streamed}:
+            streamed = self._with_headers({name: weights[name] for name in names})
+            if whole := {name: info for name, info in weights.items() if streamed is None or name not in names}:
                 self._fill(whole, ranks)
-            with offering(self._with_headers(streamed)) if streamed else contextlib.nullcontext():
+            with contextlib.nullcontext() if streamed is None else offering(streamed):
                 yield
         finally:
             for path in list(self._descriptors):
@@ -190,8 +190,8 @@ class PretrainedFolder:
         importlib.import_module("transformers.modeling_utils")
         return is_built_in and not has_code and not self._options.get("disable_mmap") and can_stream()
 
-    def _with_headers(self, weights: Mapping[str, ObjectInfo]) -> StreamedFiles:
-        """transformers reads the dtypes and the metadata before it builds the model."""
+    def _with_headers(self, weights: Mapping[str, ObjectInfo]) -> StreamedFiles | None:
+        """transformers reads the dtypes and the metadata before it builds the model. None for an invalid file, which it reports itself."""
         infos = {os.path.join(self.path, name): info for name, info in weights.items()}
 
         def write_header(path: str) -> Header:
@@ -207,8 +207,11 @@ class PretrainedFolder:
                 for path in infos:
                     os.ftruncate(self._descriptors[path], 0)
 
-        headers = dict(zip(infos, in_parallel(write_header, list(infos)), strict=True))
-        return StreamedFiles(self._client, self.prefix, headers, self._progress, prepare)
+        try:
+            headers = dict(zip(infos, in_parallel(write_header, list(infos)), strict=True))
+        except SafetensorsError:
+            return None
+        return StreamedFiles(self._client, self.prefix, headers, self._progress, prepare) if headers else None
 
     def _fill(self, weights: Mapping[str, ObjectInfo], ranks: Ranks | None) -> None:
         def read(name: str, info: ObjectInfo) -> Read:
