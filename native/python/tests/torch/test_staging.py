@@ -5,7 +5,7 @@ import dataclasses
 import pickle
 import re
 import threading
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor
 
 import pytest
 import torch
@@ -50,7 +50,7 @@ def test_the_memory_grows_but_is_otherwise_allocated_once(prefix, allocations):
     assert allocations == [1024, 2048, 1024]
 
 
-def test_a_save_waits_until_the_previous_one_has_written_its_data(prefix, allocations):
+def test_a_save_waits_until_the_previous_one_has_ended(prefix, allocations):
     class Stalling(dcp.DefaultSavePlanner):
         def resolve_data(self, item):
             released.wait()
@@ -81,8 +81,9 @@ def test_a_failed_save_frees_the_memory_although_its_exception_is_kept(prefix, a
 def test_a_state_that_the_caller_keeps_is_not_overwritten(prefix, allocations, monkeypatch):
     monkeypatch.setattr(_staging, "_BEGIN_SECONDS", 0)
     kept = (writer := StorageWriter(prefix + "kept")).stage({"a": torch.ones(256)})
-    dcp.save(kept, storage_writer=writer)
-    save(prefix, 2).result()
+    with ThreadPoolExecutor(1) as thread:
+        thread.submit(dcp.save, kept, storage_writer=writer).result()
+        save(prefix, 2).result()
     assert kept["a"].eq(1).all() and allocations == [1024, 1024]
 
 
@@ -106,20 +107,34 @@ def test_the_examples_of_the_manual(prefix):
     assert stored(prefix + "step-1300") == stored(prefix + "step-1400") == [1]
 
 
-def test_the_end_of_a_save_frees_no_later_state_of_the_same_writer(prefix):
-    class Late(StorageWriter):
-        def finish(self, metadata, results):
-            second_is_staged.wait()
-            super().finish(metadata, results)
+def test_a_writer_can_read_the_state_until_its_save_ends_and_can_be_reused(prefix):
+    class Repeating(StorageWriter):
+        def write_data(self, plan, planner):
+            super().write_data(plan, planner)
+            wait_until("the next save to wait", lambda: _staging._memory.lock.locked() or len(saves) == 2)
+            return super().write_data(plan, planner)
 
-    second_is_staged, writer = threading.Event(), Late(prefix)
-    first = dcp.async_save({"a": torch.ones(256)}, storage_writer=writer)
-    kept = writer.stage({"a": torch.full((256,), 2.0)})
-    second_is_staged.set()
-    first.result()
-    assert not kept.use.has_ended() and kept.use.saver is None
-    # A save in another process gets a plain dict.
-    assert type(pickle.loads(pickle.dumps(kept))) is dict
+    writer, saves = Repeating(), []
+    for step in range(2):
+        saves.append(dcp.async_save({"a": torch.full((256,), float(step))}, storage_writer=writer, checkpoint_id=f"{prefix}{step}"))
+    assert [each.result() and stored(f"{prefix}{step}") for step, each in enumerate(saves)] == [[0], [1]]
+
+
+def test_the_callback_of_a_failed_save_can_start_the_next(prefix):
+    class Failing(dcp.DefaultSavePlanner):
+        def create_local_plan(self):
+            has_callback.wait()
+            raise ValueError("planned")
+
+    has_callback, started = threading.Event(), Future()
+    save(prefix, 1, planner=Failing()).add_done_callback(lambda _: started.set_result(save(prefix, 2)))
+    has_callback.set()
+    started.result().result()
+    assert stored(prefix) == [2]
+
+
+def test_another_process_gets_the_staged_state_as_a_plain_dict(prefix):
+    assert type(pickle.loads(pickle.dumps(StorageWriter(prefix).stage({"a": torch.ones(1)})))) is dict
 
 
 @dataclasses.dataclass

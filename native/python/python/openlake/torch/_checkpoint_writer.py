@@ -43,7 +43,7 @@ from ._checkpoint_format import (
 from ._late_requests import commit_once, delete_once
 from ._outages import delete_available, write_under_any_name
 from ._process import Progress, client_or_default, error_code, progress_bar, warn_if_cache
-from ._staging import State, note_data_written, release_staging_memory, stage, stage_in_background
+from ._staging import State, release_staging_memory, stage, stage_in_background
 from ._tensors import batches, check_memory, is_plain, relaxed_capture
 from ._transfer import Part, export_parts, size_of
 
@@ -226,7 +226,7 @@ class StorageWriter(storage.StorageWriter, AsyncStager):
     Data objects avoid an erasure set that is unavailable.
 
     For `async_save`, it copies the state to host memory, and the caller may change its tensors when that call returns. The process keeps
-    that memory, pinned if the state is on a GPU, until `release_staging_memory`. A save waits until the previous one has written its data.
+    that memory, pinned if the state is on a GPU, until `release_staging_memory`. A save waits until the previous one has ended.
 
     Args:
         url: The checkpoint's prefix. The argument `checkpoint_id` of `save` replaces it.
@@ -284,8 +284,6 @@ class StorageWriter(storage.StorageWriter, AsyncStager):
         except Exception:
             upload.roll_back()
             raise
-        finally:
-            note_data_written()
         if upload.failed_uploads:
             setattr(results[0].storage_data, _LEFTOVERS, upload.failed_uploads)
         future: Future[list[storage.WriteResult]] = Future()

@@ -1,5 +1,6 @@
 """Copies the state of an asynchronous save to host memory, which the process allocates and pins once, and reuses for each save."""
 
+import contextlib
 import copy
 import ctypes
 import itertools
@@ -7,6 +8,7 @@ import os
 import threading
 import time
 import weakref
+from collections.abc import Iterator
 from concurrent.futures import Future
 from typing import Any
 
@@ -26,26 +28,29 @@ _ALIGNMENT_BYTES = 256
 _MAX_SMALL_BYTES = 256 << 10
 # A save begins at once, unless it runs in another process, or the caller has staged the state for another purpose.
 _BEGIN_SECONDS = 10
-_POLL_SECONDS = 0.05
+_POLL_SECONDS = 0.005
+# PyTorch starts one for each save. Any other thread may live on, and read the state again.
+_SAVING_THREAD = "AsyncCheckpointExecutor"
 
 
 class _Use:
-    """One staged state in the memory. PyTorch does not tell a stager when a save has ended, so it follows the thread that saves it."""
+    """One staged state in the memory. PyTorch does not tell a stager when a save has ended, but the save's thread ends with it."""
 
     def __init__(self, view: object) -> None:
-        self.stager = threading.current_thread()
         self.saver: threading.Thread | None = None
         self.copied_at: float | None = None
-        self.ended = threading.Event()
+        self.has_failed = False
+        self.is_left = False
         # Every staged tensor refers to it.
         self._view = weakref.ref(view)
 
     def has_ended(self) -> bool:
-        """A save that fails before it writes ends only its thread, and its exception keeps the tensors."""
-        return self.ended.is_set() or self._view() is None or self.saver is not None and not self.saver.is_alive()
+        """The exception of a failed save keeps the tensors."""
+        return self.has_failed or self._view() is None or self.saver is not None and not self.saver.is_alive()
 
     def is_kept(self) -> bool:
-        return self.saver is None and self.copied_at is not None and time.monotonic() - self.copied_at > _BEGIN_SECONDS
+        """Whether nothing will tell when the tensors are no longer read."""
+        return self.is_left or self.saver is None and self.copied_at is not None and time.monotonic() - self.copied_at > _BEGIN_SECONDS
 
 
 class _Staged(dict[str, Any]):
@@ -54,8 +59,8 @@ class _Staged(dict[str, Any]):
     use: _Use
 
     def items(self) -> Any:
-        if self.use.saver is None and threading.current_thread() is not self.use.stager:
-            self.use.saver = threading.current_thread()
+        if self.use.saver is None and (thread := threading.current_thread()).name.startswith(_SAVING_THREAD):
+            self.use.saver = thread
         return super().items()
 
     def __reduce__(self) -> tuple[object, ...]:
@@ -70,18 +75,23 @@ class _Memory:
         self.is_for_gpu = False
         self.use: _Use | None = None
 
-    def wait_until_free(self) -> None:
-        while self.use is not None and not self.use.has_ended():
-            if self.use.is_kept():
-                # The buffer stays with the holder of the tensors.
-                self.buffer = None
-                break
-            self.use.ended.wait(_POLL_SECONDS)
-        self.use = None
+    @contextlib.contextmanager
+    def when_free(self) -> Iterator[None]:
+        # The callbacks of a save run on its thread, which cannot wait for its own end.
+        if (use := self.use) is not None and use.saver is threading.current_thread():
+            use.is_left = True
+        with self.lock:
+            while self.use is not None and not self.use.has_ended():
+                if self.use.is_kept():
+                    # The buffer stays with the holder of the tensors.
+                    self.buffer = None
+                    break
+                time.sleep(_POLL_SECONDS)
+            self.use = None
+            yield
 
     def take(self, size: int, gpu: int | None) -> tuple[memoryview, _Use]:
-        with self.lock:
-            self.wait_until_free()
+        with self.when_free():
             if self.buffer is None or size > self.size or gpu is not None and not self.is_for_gpu:
                 # First, so that the process never has both.
                 self.buffer = None
@@ -98,16 +108,9 @@ os.register_at_fork(after_in_child=lambda: globals().update(_memory=_Memory()))
 
 
 def release_staging_memory() -> None:
-    """Frees the host memory that `async_save` keeps for the next save. It first waits for a save that is still writing its data."""
-    with _memory.lock:
-        _memory.wait_until_free()
+    """Frees the host memory that `async_save` keeps for the next save. It first waits for the end of a save in progress."""
+    with _memory.when_free():
         _memory.buffer = None
-
-
-def note_data_written() -> None:
-    """The save on this thread no longer reads its state."""
-    if (use := _memory.use) is not None and use.saver is threading.current_thread():
-        use.ended.set()
 
 
 def _copy(copies: _Copies) -> None:
@@ -139,12 +142,12 @@ def _prepare(state: State, in_background: bool) -> tuple[State, _Use, _Copies]:
         result.use = use
         return result, use, later
     except BaseException:
-        use.ended.set()
+        use.has_failed = True
         raise
 
 
 def stage(state: State) -> State:
-    """A copy of the state on the host. It first waits until the previous save has written its data."""
+    """A copy of the state on the host. It first waits until the previous save has ended."""
     staged, use, _ = _prepare(state, False)
     use.copied_at = time.monotonic()
     return staged
@@ -159,7 +162,7 @@ def stage_in_background(state: State) -> "Future[State]":
         try:
             _copy(copies)
         except BaseException as error:
-            use.ended.set()
+            use.has_failed = True
             future.set_exception(error)
         else:
             use.copied_at = time.monotonic()
