@@ -76,19 +76,20 @@ static void enqueue(Stream *stream, Work work) {
   while (*last) last = &(*last)->next;
   *(*last = malloc(sizeof work)) = work;
   stream->queued++;
-  pending++;
+  pending += work.target != NULL;
 }
 
 static Event end_of(Stream *stream) { return (Event){stream, stream->queued, 0}; }
 
 /* Runs the work before an event, and returns whether none of it is held. */
 static int reach(Event event) {
-  for (Stream *stream = event.stream; stream && stream->finished < event.position; stream->finished++, pending--) {
+  for (Stream *stream = event.stream; stream && stream->finished < event.position; stream->finished++) {
     Work *work = stream->first;
     if (stream->is_held || !reach(work->awaited)) return 0;
     if (work->source) memcpy(work->target, work->source, work->length);
     else if (work->target) memset(work->target, work->value, work->length);
     stream->first = work->next;
+    pending -= work->target != NULL;
     free(work);
   }
   return 1;

@@ -203,7 +203,6 @@ def test_ctrl_c_ends_the_wait_for_a_stream_and_later_calls_do_not_inherit_it(cud
         assert tensor.content() == bytes(4)
         assert client.get_into(url, tensor) == 4
     signal.signal(signal.SIGINT, previous)
-    cuda.library.finish_all_streams()
 
 
 def test_a_fence_follows_its_stream_and_refuses_one_that_is_capturing(cuda):
@@ -243,4 +242,3 @@ def test_corruption_on_the_way_to_a_gpu_is_found(cuda, proxy, proxied, bucket_ur
 def test_one_call_uses_one_gpu(cuda, bucket_url):
     with pytest.raises(ValueError, match="CUDA devices 0 and 1"):
         Client("http").put_from(f"{bucket_url}/object", [Tensor(cuda, 0, 1), Tensor(cuda, 1, 1)])
-    cuda.library.finish_all_streams()

@@ -266,8 +266,11 @@ def test_a_model_from_a_bucket_generates_the_same_tokens_as_from_its_folder(buck
 
 
 OUTPUTS_OF_MODELS = """
-import json, sys
+import hashlib, json, sys, torch
 from vllm import LLM, SamplingParams
+def digest(model):
+    tensors = sorted(model.state_dict().items())
+    return [(name, hashlib.sha256(tensor.contiguous().view(-1).view(torch.uint8).numpy()).hexdigest()) for name, tensor in tensors]
 if __name__ == "__main__":
     small = {"enforce_eager": True, "max_model_len": 64, "max_num_seqs": 2, "kv_cache_memory_bytes": 16 << 20}
     for kind, model in json.loads(sys.argv[1]):
@@ -275,8 +278,12 @@ if __name__ == "__main__":
         if kind == "embedding":
             output = LLM(model, runner="pooling", dtype="float32", **options).embed("w5 w9 w33")[0].outputs.embedding
         else:
-            [choice] = LLM(model, **options).generate("w5 w9 w33", SamplingParams(temperature=0, ignore_eos=True, logprobs=1))[0].outputs
-            output = [*choice.token_ids, choice.cumulative_logprob]
+            engine = LLM(model, **options)
+            [output] = engine.apply_model(digest)
+            # vLLM has this kernel only for CPUs with AVX-512.
+            if hasattr(torch.ops._C, "cpu_gemm_wna16"):
+                [choice] = engine.generate("w5 w9 w33", SamplingParams(temperature=0, ignore_eos=True, logprobs=1))[0].outputs
+                output += [*choice.token_ids, choice.cumulative_logprob]
         print("\\noutput=" + json.dumps(output), flush=True)
 """
 
@@ -292,7 +299,7 @@ def test_a_dense_layer_and_quantized_weights_give_the_outputs_of_their_folders(s
     text = subprocess.check_output(["env", "python", tmp_path / "outputs.py", json.dumps(models)], env=variables, text=True)
     vector, local_vector, tokens, local_tokens = (json.loads(line[7:]) for line in text.splitlines() if line.startswith("output="))
     assert vector == local_vector and all(vector[:2]) and not any(vector[2:])
-    assert tokens == local_tokens
+    assert tokens == local_tokens and "qweight" in str(tokens)
 
 
 def test_sglang_serves_a_model_from_a_bucket(bucket, variables, tmp_path):

@@ -24,8 +24,8 @@ LINKED = ("crds", "helm", "node_modules", "operator")
 # The NICs of 0.3.0 would pass for a libfabric that another library has loaded, and the CUDA drivers of all releases lack events.
 TODAYS_FIXTURES = ("nic_stand_in.py", "nic_stand_in.c", "cuda_stand_in.py", "cuda_stand_in.c")
 EXAMPLES = "torch/test_manual_examples.py"
-# It compares the repository's own files, and never runs the package.
-OF_THE_REPOSITORY = "test_reference.py"
+# The first compares the repository's own files, and never runs the package. The second needs AVX-512, unlike today's version of it.
+LEFT_OUT = ("test_reference.py", "engines/test_serving.py::test_a_dense_layer_and_quantized_weights")
 # Each needs other libraries, and is one process.
 PARTS = ("client", "torch", "engines")
 
@@ -74,7 +74,7 @@ def main() -> int:
             if release == arguments.release:
                 break
             covered.update(tests.values())
-        changed = [test for test, fingerprint in tests.items() if fingerprint not in covered and not test.startswith(OF_THE_REPOSITORY)]
+        changed = [test for test, fingerprint in tests.items() if fingerprint not in covered and not test.startswith(LEFT_OUT)]
         selected = [test for test in [f"{EXAMPLES}::test_example", *changed] if part_of(test) == arguments.part]
         print(f"{release} has {len(tests)} tests. {len(changed)} have changed since, and this part runs {len(selected)}.")
         if not selected and not own:
