@@ -71,7 +71,7 @@ class Blocks:
     def verify(self, _: object = None) -> None:
         sources, targets = torch.tensor([self._sources, self._targets], device=DEVICE).view(2, -1)
         for name, layer in self._layers.items():
-            verify({name: layer[targets]}, {name: layer[sources]})
+            verify({name: layer[targets].contiguous()}, {name: layer[sources].contiguous()})
 
     def read_back(self, _: object) -> None:
         self.poison()

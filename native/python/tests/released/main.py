@@ -24,8 +24,13 @@ LINKED = ("crds", "helm", "node_modules", "operator")
 # The NICs of 0.3.0 would pass for a libfabric that another library has loaded, and the CUDA drivers of all releases lack events.
 TODAYS_FIXTURES = ("nic_stand_in.py", "nic_stand_in.c", "cuda_stand_in.py", "cuda_stand_in.c")
 EXAMPLES = "torch/test_manual_examples.py"
-# The first compares the repository's own files, and never runs the package. The second needs AVX-512, unlike today's version of it.
-LEFT_OUT = ("test_reference.py", "engines/test_serving.py::test_a_dense_layer_and_quantized_weights")
+LEFT_OUT = (
+    # They read the repository's own files, and never run the package.
+    "test_reference.py",
+    "torch/test_failures.py::test_the_extra_installs_numpy",
+    # It needs AVX-512, unlike today's version of it.
+    "engines/test_serving.py::test_a_dense_layer_and_quantized_weights",
+)
 # Each needs other libraries, and is one process.
 PARTS = ("client", "torch", "engines")
 
