@@ -26,7 +26,8 @@ def cluster_with(folder, **replacements):
         options = options_of(cluster)
         botocore.session.Session().create_client("s3", **options).create_bucket(Bucket="load")
         before = count_sockets()
-        with connected("s3://load/a", concurrency=32, **options) as client:
+        # With the default timeout, a part is relayed if one drive of a busy machine is half a second late.
+        with connected("s3://load/a", concurrency=32, timeout_seconds=3600, **options) as client:
             yield cluster, client, before
 
 

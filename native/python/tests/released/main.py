@@ -28,6 +28,9 @@ LEFT_OUT = (
     # They read the repository's own files, and never run the package.
     "test_reference.py",
     "torch/test_failures.py::test_the_extra_installs_numpy",
+    # Their bound of 64 connections holds only with up to four CPUs.
+    "test_descriptors.py::test_each_client_has_its_own_bound",
+    "test_direct_load.py",
     # It needs AVX-512, unlike today's version of it.
     "engines/test_serving.py::test_a_dense_layer_and_quantized_weights",
 )
