@@ -319,9 +319,15 @@ class BackgroundStager(AsyncStager):
     _synchronize_after_execute = False
 
     def stage(self, state_dict: State) -> "concurrent.futures.Future[State]":
+        """Called by `async_save`. The result has a copy of the state on the host.
+
+        Args:
+            state_dict: The state to copy.
+        """
         return stage_in_background(state_dict)
 
     def close(self) -> None:
+        """As `release_staging_memory`."""
         release_staging_memory()
 
 
