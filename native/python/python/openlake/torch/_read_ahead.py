@@ -9,7 +9,7 @@ import torch
 
 from .. import Client
 from ._process import progress_bar
-from ._tensors import batches
+from ._tensors import batches, uses_cuda
 from ._transfer import Read, ReadQueue, Stored
 
 READ_AHEAD_BYTES = 512 << 20
@@ -49,7 +49,9 @@ def read_ahead(client: Client, selected: Sequence[Selected], new: Allocator, url
         count = queue.add(Read(each.stored, each.starts, tensor) for each, tensor in pairs)
         pending.append((size, count, deque((each.name, tensor) for each, tensor in pairs)))
 
-    with ReadQueue(client) as queue, progress_bar("Loading", url, sum(size for size, _ in groups), progress) as advance:
+    # New host memory is slow to touch, and more reads at once would only raise its peak.
+    threads = _GROUPS if uses_cuda() else _GROUPS // 2
+    with ReadQueue(client, None, threads) as queue, progress_bar("Loading", url, sum(size for size, _ in groups), progress) as advance:
         while groups or pending:
             while groups and (not pending or sum(size for size, _, _ in pending) + groups[0][0] <= limit):
                 start(*groups.popleft())

@@ -147,9 +147,9 @@ class _Call(NamedTuple):
 class ReadQueue:
     """Reads in the background, and converts staged ranges when the caller waits. After its block, nothing touches a target."""
 
-    def __init__(self, client: Client, progress: Progress | None = None) -> None:
+    def __init__(self, client: Client, progress: Progress | None, threads: int) -> None:
         self._client, self._progress = client, progress
-        self.workers = Workers(_THREADS)
+        self.workers = Workers(threads)
         self._waiting = deque[_Call]()
         self._running = deque[tuple[_Call, list[torch.Tensor], Future[None]]]()
         self._finished = 0
@@ -221,7 +221,7 @@ def in_read_order(items: Iterable[T], stored_of: Callable[[T], Stored]) -> Itera
 
 def read_batches(client: Client, reads: Iterable[Iterable[Read]], total_bytes: int, url: str, progress: bool) -> None:
     """`url` labels the progress bar."""
-    with progress_bar("Loading", url, total_bytes, progress) as advance, ReadQueue(client, advance) as queue:
+    with progress_bar("Loading", url, total_bytes, progress) as advance, ReadQueue(client, advance, _THREADS) as queue:
         with without_collections():
             count = max(map(queue.add, reads), default=0)
         queue.finish(count)
