@@ -185,7 +185,7 @@ test('every link to a section of a document leads to its heading', () => {
 test('every npm script that a document names exists', () => {
   const scripts = Object.keys((JSON.parse(readSource('package.json')) as { scripts: Record<string, string> }).scripts);
   const named = sourceFiles(/\.md$/).flatMap((path) =>
-    [...readSource(path).matchAll(/npm run ([a-z]+)/g)].map((match) => match[1] as string),
+    [...readSource(path).matchAll(/npm run ([a-z]+(?::[a-z-]+)?)/g)].map((match) => match[1] as string),
   );
   assert.deepEqual(
     [...new Set(named)].filter((name) => !scripts.includes(name)),
