@@ -22,9 +22,6 @@ from torch.futures import Future
 
 from .. import Client, OpenLakeError
 from .._errors import failed
-from .._publish.checkpoints import plan_commit
-from .._publish.executor import Executor
-from .._publish.target import Target
 from .._threads import Workers, result_of
 from .._write_quorum import refuses_writes
 from ._checkpoint_format import (
@@ -189,34 +186,15 @@ def _delete_earlier_leftovers(client: Client, prefix: str, leftovers: set[Leftov
         return []
 
 
-class _Commit(Executor):
-    """The ranks have stored the data under new names. `remaining` is the number of earlier leftovers that stay."""
-
-    def __init__(self, target: Target, metadata: bytes, unused: set[Leftover], remaining: int) -> None:
-        super().__init__(target)
-        self._client = target.client
-        self._prefix = target.root
-        self._metadata = metadata
-        self._unused = unused
-        self._remaining = remaining
-
-    def publish(self) -> None:
-        unused_names = [each.name for each in self._unused]
-        self.run(plan_commit(METADATA_NAME, unused=unused_names))
-        if self._remaining:
-            message = "Saved the checkpoint %s. Up to %d unused objects in unavailable erasure sets stay until the next save"
-            _log.warning(message, self._prefix, self._remaining)
-        warn_if_cache(self._client, self._prefix, self._written)
-
-    def write(self, names: Sequence[str]) -> None:
-        if METADATA_NAME in names:
-            self._written = commit_once(lambda: self._client.put_from(self._prefix + METADATA_NAME, self._metadata))
-
-    def discard(self, names: Sequence[str]) -> None:
-        try:
-            self._remaining += len(delete_available(self._client, self._prefix, self._unused))
-        except OSError as error:
-            _log.warning("Saved the checkpoint %s, but cannot delete the data of the previous one: %s", self._prefix, error)
+def _delete_unused(client: Client, prefix: str, unused: set[Leftover], remaining: int) -> None:
+    """After the commit, so a failure is only logged. `remaining` is the number of earlier leftovers that stay."""
+    try:
+        remaining += len(delete_available(client, prefix, unused))
+    except OSError as error:
+        _log.warning("Saved the checkpoint %s, but cannot delete the data of the previous one: %s", prefix, error)
+    if remaining:
+        message = "Saved the checkpoint %s. Up to %d unused objects in unavailable erasure sets stay until the next save"
+        _log.warning(message, prefix, remaining)
 
 
 class StorageWriter(storage.StorageWriter, AsyncStager):
@@ -306,7 +284,9 @@ class StorageWriter(storage.StorageWriter, AsyncStager):
         remaining = _delete_earlier_leftovers(client, prefix, previous.leftovers)
 
         encoded = encode_metadata(metadata, names, leftovers={*unused, *remaining})
-        _Commit(Target(client, prefix), encoded, unused, len(remaining)).publish()
+        written = commit_once(lambda: client.put_from(prefix + METADATA_NAME, encoded))
+        _delete_unused(client, prefix, unused, len(remaining))
+        warn_if_cache(client, prefix, written)
 
 
 class BackgroundStager(AsyncStager):

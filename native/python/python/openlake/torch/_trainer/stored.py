@@ -4,6 +4,9 @@ import re
 from collections.abc import Mapping
 from typing import NamedTuple
 
+from ..._model_files import CONFIG_NAME
+from ..._weight_names import INDEX, preferred_format, saved_models, whole_name
+
 # A link uploads this name after the ordinary files, but not after config.json or an index. So it lists the files that it completes.
 MARKER = "_SUCCESS"
 # Written first, and kept. It tells an interrupted upload from a checkpoint that another program has stored.
@@ -73,3 +76,17 @@ def steps_to_delete(stored: Mapping[int, Stored], newest: int, best: int | None,
         elif checkpoint.is_complete:
             room -= 1
     return sorted(deleted)
+
+
+def upload_order(names: set[str]) -> list[list[str]]:
+    """The groups that are uploaded in turn. A reader of the model, who ignores the marker, starts at an index or the configuration."""
+    indexes = set(filter(INDEX.fullmatch, names))
+    configs = {name for name in names if name.rpartition("/")[2] == CONFIG_NAME}
+    return [sorted(group) for group in (names - indexes - configs, indexes, configs) if group]
+
+
+def superseded_weights(old: set[str], new: set[str]) -> set[str]:
+    """Those of `old` that a reader would load instead of the weights in `new`, or together with them."""
+    models = saved_models(new)
+    models |= set(map(preferred_format, models))
+    return {name for name in old if whole_name(name) in models}
