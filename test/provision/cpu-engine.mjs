@@ -19,7 +19,7 @@ export const cpuEngineFolder = cachedFolder('cpu-engine', [VLLM_SHA256, ...TORCH
 
 /** With what it imports and the environment lacks. Without its kernels, it computes with PyTorch. */
 const SGLANG = [
-  'sglang==1.0.1',
+  'sglang==1.0.2',
   'dill==0.4.1',
   'distro==1.9.0',
   'gguf==0.19.0',

@@ -8,7 +8,7 @@ import { runIn } from './go-program.mjs';
 import { pythonFolder } from './python-clients.mjs';
 import { packagePython } from './python-package.mjs';
 
-const ENGINES = ['vllm==0.36.0', 'sglang==1.0.1', 'lmcache==0.5.7.post1'];
+const ENGINES = ['vllm==0.36.0', 'sglang==1.0.2', 'lmcache==0.5.7.post1'];
 
 /** Like the engines, these are installed without dependencies, which would add CUDA and replace PyTorch and NumPy. */
 const WITHOUT_DEPENDENCIES = [
@@ -16,8 +16,8 @@ const WITHOUT_DEPENDENCIES = [
   'llguidance==1.7.6',
   'llvmlite==0.50.0',
   'meteorjson==3.13.0',
-  'nixl==1.5.2',
-  'nixl-cu12==1.5.2',
+  'nixl==1.6.0',
+  'nixl-cu12==1.6.0',
   'numba==0.68.1',
   'sentencepiece==0.2.3',
   'triton==3.9.0',

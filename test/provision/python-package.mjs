@@ -16,10 +16,11 @@ import { BOTO3, pythonFolder } from './python-clients.mjs';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 
-/** From conda-forge: PyPI has only the CUDA build for Linux, which takes 6 GB. */
+/** The newest on conda-forge. PyPI has only the CUDA build for Linux, which takes 6 GB. */
 const TORCH = ['python=3.13', 'pytorch-cpu=2.14.1', 'numpy'];
 const TOOLS = ['maturin==1.17.3', 'pytest==9.2.0', 'mypy==2.5.0', 'botocore-stubs==1.43.126', 'types-tqdm'];
-const LIBRARIES = [BOTO3, 'tqdm', 'safetensors==0.8.0', 'transformers==5.27.1'];
+/** Without its pin, fsspec would be the older release that conda-forge installs with PyTorch. */
+const LIBRARIES = [BOTO3, 'tqdm', 'fsspec==2027.1.0', 'safetensors==0.8.0', 'transformers==5.27.1'];
 
 const environment = cachedFolder('conda', [...TORCH, ...TOOLS, ...LIBRARIES].join(' '));
 const pip = join(pythonFolder, 'bin', 'pip');

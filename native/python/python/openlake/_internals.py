@@ -51,7 +51,7 @@ _LOADERS = " ".join(f"DataLoader{kind}.set_epoch.iteration DataLoader{kind}.__it
 PACKAGES = {
     "accelerate": Package(("1.16",), (_LOOP,), {"accelerate.data_loader": f"IterableDatasetShard.__init__.num_processes {_LOADERS}"}),
     "fsspec": Package(
-        ("2026.9",),
+        ("2027.1",),
         ("_fsspec/callers.py", "_fsspec/writer.py"),
         {"fsspec.core": "OpenFile.__enter__ OpenFile.close PickleableTextIOWrapper.__init__", "fsspec.mapping": "FSMap"},
         is_pinned=False,
