@@ -5,12 +5,20 @@ use openlake_io::Instant;
 use openlake_io::blocking::{self, TICK};
 use std::cell::Cell;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 /// Locks a mutex whose data stays valid if a holder panics.
 pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// A rate limit of the cluster that has slowed an operation down.
+pub struct Throttling {
+    /// Such as `user-requests`.
+    pub limit: String,
+    /// The node's description, if it has refused a request.
+    pub refusal: Option<String>,
 }
 
 /// One thread's view of an operation.
@@ -23,6 +31,7 @@ pub struct Call<'a> {
     stop: Option<&'a AtomicBool>,
     unreported_bytes: Arc<AtomicU64>,
     waits_for_sets: Cell<bool>,
+    throttling: Arc<OnceLock<Throttling>>,
 }
 
 impl<'a> Call<'a> {
@@ -35,7 +44,17 @@ impl<'a> Call<'a> {
             stop: None,
             unreported_bytes: Arc::default(),
             waits_for_sets: Cell::new(true),
+            throttling: Arc::default(),
         }
+    }
+
+    /// The first limit that slows the operation down is left in `throttling`, where the observer can find it.
+    pub fn reporting_to(self, throttling: Arc<OnceLock<Throttling>>) -> Call<'a> {
+        Call { throttling, ..self }
+    }
+
+    pub(crate) fn note_throttling(&self, throttling: Throttling) {
+        self.throttling.get_or_init(|| throttling);
     }
 
     /// Without it, the retries of a request end when two responses name the same unavailable erasure set. Parallel parts always wait.
@@ -102,11 +121,12 @@ impl<'a> Call<'a> {
             lock(&failure).get_or_insert(error);
             stop.store(true, Ordering::Relaxed);
         };
-        let unreported_bytes = &self.unreported_bytes;
+        let (unreported_bytes, throttling) = (&self.unreported_bytes, &self.throttling);
         let work = || {
             let call = Call {
                 stop: Some(&stop),
                 unreported_bytes: Arc::clone(unreported_bytes),
+                throttling: Arc::clone(throttling),
                 ..Call::new(None)
             };
             while !stop.load(Ordering::Relaxed) {

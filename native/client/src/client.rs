@@ -313,6 +313,7 @@ impl Client {
             requests: counters.requests.get(),
             retries: counters.retries.get(),
             refusals: counters.refusals.get(),
+            throttled: counters.throttled(),
             connections: counters.connections.get(),
             nodes: self.session.nodes.stats(),
         }

@@ -62,7 +62,7 @@ mod upload;
 mod write;
 mod xml;
 
-pub use call::Call;
+pub use call::{Call, Throttling};
 pub use client::Client;
 pub use cluster::{Cluster, ClusterIdentity};
 pub use config::{Config, Credentials, Endpoint, Transport};

@@ -3,6 +3,7 @@
 //! A node refuses excess requests, which are simply repeated. It also paces bodies, which then look like a node that hangs: they stand
 //! still, often before a response could say why. So a request that has stalled asks its node on another connection.
 
+use crate::call::Throttling;
 use crate::cluster::description_request;
 use crate::connection::Wait;
 use crate::error::{Error, Result};
@@ -14,6 +15,15 @@ use std::time::Duration;
 const FIRST_BACKOFF: Duration = Duration::from_millis(50);
 /// A node's token bucket holds 2 s, so longer pauses would leave part of the limit unused.
 const MAX_BACKOFF: Duration = Duration::from_secs(2);
+
+/// A response names a limit even if that has not delayed it, so a shorter exchange counts as unaffected.
+const NOTICEABLE_DELAY: Duration = Duration::from_secs(1);
+
+/// What `limit`, which the response has named, did to an exchange that took `elapsed` and ended with `error`.
+pub(crate) fn throttling(limit: String, elapsed: Duration, error: Option<&Error>) -> Option<Throttling> {
+    let refusal = error.filter(|error| error.is_rate_limited).map(|error| error.message.clone());
+    (refusal.is_some() || elapsed >= NOTICEABLE_DELAY).then_some(Throttling { limit, refusal })
+}
 
 /// The longest pause after so many refusals of one request.
 pub(crate) fn backoff(refusals: u32) -> Duration {

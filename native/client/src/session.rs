@@ -215,11 +215,21 @@ impl Session {
     pub(crate) fn send_permitted<T>(&self, wait: Wait<'_>, target: &Target, request: &Request<'_>, read: Reader<'_, T>) -> Result<T> {
         let inquire = |wait: Wait<'_>, inquiry: &Request<'_>| self.inquire(wait, target, inquiry);
         let pacing = Pacing::new(request, &inquire, self.config.waits_for_rate_limits.then_some(self.config.timeout));
-        let note = &mut |response: &Response<'_>| pacing.note_response(response.rate_limit().is_some());
+        let (began, mut limit) = (blocking::now(), None);
+        let note = &mut |response: &Response<'_>| {
+            limit = response.rate_limit().map(str::to_owned);
+            pacing.note_response(limit.is_some());
+        };
         let excuse: Excuse<'_> = &|wait| pacing.excuses_silence(wait);
         // A client that does not wait gives up either way, so it adds no request to an outage unless a limit is likely.
         let excuse = (self.config.waits_for_rate_limits || self.has_seen_rate_limit.load(Ordering::Relaxed)).then_some(excuse);
-        self.send_noting(Wait { excuse, ..wait }, target, request, note, read)
+        let result = self.send_noting(Wait { excuse, ..wait }, target, request, note, read);
+        if let Some(throttling) = limit.and_then(|limit| rate_limit::throttling(limit, blocking::now().since(began), result.as_ref().err()))
+        {
+            self.counters.add_throttled(&throttling.limit);
+            wait.call.note_throttling(throttling);
+        }
+        result
     }
 
     /// A [`rate_limit::Inquire`]. It takes no permit, because stalled requests may hold all of them.

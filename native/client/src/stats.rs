@@ -1,5 +1,6 @@
 //! What a client has transferred, and through which nodes.
 
+use crate::call::lock;
 use openlake_arena::RailStats;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -54,6 +55,7 @@ pub(crate) struct Counters {
     pub(crate) refusals: Counter,
     pub(crate) connections: Counter,
     fallbacks: Mutex<Fallbacks>,
+    throttled: Mutex<BTreeMap<String, u64>>,
 }
 
 impl Counters {
@@ -85,6 +87,14 @@ impl Counters {
             let mut fallbacks = self.fallbacks.lock().unwrap_or_else(PoisonError::into_inner);
             *fallbacks.entry((path, reason)).or_default() += bytes;
         }
+    }
+
+    pub(crate) fn add_throttled(&self, limit: &str) {
+        *lock(&self.throttled).entry(limit.to_owned()).or_default() += 1;
+    }
+
+    pub(crate) fn throttled(&self) -> BTreeMap<String, u64> {
+        lock(&self.throttled).clone()
     }
 
     pub(crate) fn fallbacks(&self) -> Fallbacks {
@@ -125,6 +135,8 @@ pub struct Stats {
     pub retries: u64,
     /// Requests that were sent again because a rate limit had refused them. They are not among the retries.
     pub refusals: u64,
+    /// Requests that a rate limit has refused or delayed, by the name of the limit.
+    pub throttled: BTreeMap<String, u64>,
     /// Connections opened.
     pub connections: u64,
     pub nodes: Vec<NodeStats>,

@@ -1,8 +1,9 @@
 //! Runs an operation without the GIL, handles signals meanwhile, and converts its error.
 
-use openlake_client::{Call, Error, Kind};
+use openlake_client::{Call, Error, Kind, Throttling};
 use pyo3::prelude::*;
 use std::cell::{Cell, RefCell};
+use std::sync::{Arc, OnceLock};
 
 /// The exception object for an error.
 pub(crate) fn exception<'py>(py: Python<'py>, error: &Error) -> PyResult<Bound<'py, PyAny>> {
@@ -38,6 +39,14 @@ pub(crate) fn call_back(raised: &mut Option<PyErr>, code: impl FnOnce(Python<'_>
         .ok_or_else(Error::cancelled)
 }
 
+/// Python logs each limit only once.
+fn explain(py: Python<'_>, throttling: &OnceLock<Throttling>) -> PyResult<()> {
+    if let Some(Throttling { limit, refusal }) = throttling.get() {
+        py.import("openlake._rate_limits")?.call_method1("explain", (limit, refusal))?;
+    }
+    Ok(())
+}
+
 /// Calls `watch` on this thread about every 50 ms with the newly completed bytes. They add up to at most `total_bytes`, even if a read
 /// restarts. An exception from `watch` or from a signal handler cancels the operation, and is raised after its threads have ended.
 pub(crate) fn run<T: Send>(
@@ -46,6 +55,7 @@ pub(crate) fn run<T: Send>(
     total_bytes: usize,
     operation: impl FnOnce(&Call<'_>) -> openlake_client::Result<T> + Send,
 ) -> PyResult<T> {
+    let throttling = Arc::new(OnceLock::new());
     let (result, interruption, last_bytes) = py.detach(|| {
         let interruption = RefCell::new(None::<PyErr>);
         let left_bytes = Cell::new(total_bytes as u64);
@@ -55,7 +65,11 @@ pub(crate) fn run<T: Send>(
             bytes
         };
         let observer = |bytes: u64| {
-            let watched = Python::try_attach(|py| py.check_signals().and_then(|()| watch.call1(py, (limit(bytes),)).map(drop)));
+            let watched = Python::try_attach(|py| {
+                py.check_signals()?;
+                explain(py, &throttling)?;
+                watch.call1(py, (limit(bytes),)).map(drop)
+            });
             match watched {
                 Some(Ok(())) => true,
                 Some(Err(error)) => {
@@ -65,7 +79,7 @@ pub(crate) fn run<T: Send>(
                 None => false,
             }
         };
-        let call = Call::new(Some(&observer));
+        let call = Call::new(Some(&observer)).reporting_to(Arc::clone(&throttling));
         let result = operation(&call);
         let last_bytes = limit(call.take_progress());
         (result, interruption.take(), last_bytes)
@@ -73,6 +87,7 @@ pub(crate) fn run<T: Send>(
     if let Some(error) = interruption {
         return Err(error);
     }
+    explain(py, &throttling)?;
     let value = result.map_err(|error| raise(py, &error))?;
     if last_bytes > 0 {
         watch.call1(py, (last_bytes,))?;

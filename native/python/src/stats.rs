@@ -84,6 +84,7 @@ pub(crate) fn describe(py: Python<'_>, stats: Stats, transport: Transport) -> Py
     all.set_item("requests", stats.requests)?;
     all.set_item("retries", stats.retries)?;
     all.set_item("refusals", stats.refusals)?;
+    all.set_item("throttled", stats.throttled)?;
     all.set_item("connections", stats.connections)?;
     all.set_item("nodes", nodes)?;
     Ok(all)

@@ -8,7 +8,7 @@ import uuid
 import pytest
 from local_cluster import OPENLAKE
 
-from openlake import BlockStore, Client, OpenLakeError
+from openlake import BlockStore, Client, OpenLakeError, _rate_limits
 
 MIB = 1 << 20
 
@@ -25,6 +25,13 @@ def keys(shared_cluster):
     lines = subprocess.run(command, capture_output=True, text=True, check=True).stdout.splitlines()
     exported = (line.removeprefix("export ").split("=", 1) for line in lines if line.startswith("export "))
     return {name.lower(): value for name, value in exported}
+
+
+@pytest.fixture
+def told(caplog, monkeypatch):
+    """What a new process would have logged."""
+    monkeypatch.setattr(_rate_limits, "_explained", {})
+    return lambda: [message for message in caplog.messages if "rate limit" in message]
 
 
 def assert_no_node_was_blamed(client):
@@ -50,6 +57,20 @@ def test_refusals_use_up_no_attempts(bucket_url, origin, keys):
         assert client.stats()["paths"]["direct"]["bytes"] == 2 * len(data)
 
 
+def test_a_throttled_job_is_told_once_with_the_name_of_the_limit(bucket_url, origin, keys, told):
+    url = origin.put_from(f"{bucket_url}/a", bytes(2 * MIB)).url
+    with Client(rdma_devices=["none"], **keys) as client:
+        client.get_into(url, bytearray(2 * MIB))
+        assert (told(), client.stats()["main_fallback"]["reason"]) == ([], "no_device")
+        limit(bucket_url, "--requests-per-second", "5")
+        while client.stats()["refusals"] < 3 + client.stats()["requests"] // 10:
+            client.get_into(url, bytearray(100))
+        stats = client.stats()
+    (message,) = told()
+    assert "bucket-requests" in message and "5 requests per second" in message and list(stats["throttled"]) == ["bucket-requests"]
+    assert stats["main_fallback"]["reason"] == "rate_limited" and "bucket-requests" in stats["main_fallback"]["remedy"]
+
+
 def test_an_upload_that_is_refused_before_its_end_is_repeated(bucket_url, origin, keys):
     data = os.urandom(10 * MIB)
     limit(bucket_url, "--requests-per-second", "1")
@@ -60,7 +81,7 @@ def test_an_upload_that_is_refused_before_its_end_is_repeated(bucket_url, origin
     assert origin.get(f"{bucket_url}/a") == data
 
 
-def test_a_paced_transfer_outlasts_the_timeout(bucket_url, origin, keys):
+def test_a_paced_transfer_outlasts_the_timeout(bucket_url, origin, keys, told):
     # The socket buffers take the whole upload, which lasts longer than the timeout. Each piece of a download takes 4 s, and a first attempt
     # may be silent for 2 s. With a shorter timeout, a busy node could not answer the client's inquiry in time.
     data, buffer = os.urandom(256 << 10), bytearray(256 << 10)
@@ -73,6 +94,7 @@ def test_a_paced_transfer_outlasts_the_timeout(bucket_url, origin, keys):
         assert client.get_many([f"{bucket_url}/a", f"{bucket_url}/small"]) == [data, b"small"]
         assert len(list(client.list(f"{bucket_url}/"))) == 3
         assert_no_node_was_blamed(client)
+    assert ["bucket-bytes" in message for message in told()] == [True]
 
 
 def test_a_byte_limit_relays_only_its_own_bucket(bucket_url, s3, keys, transports):

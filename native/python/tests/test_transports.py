@@ -38,6 +38,15 @@ def test_auto_falls_back_and_says_why(url):
     assert stats["main_fallback"]["reason"] == "no_device" and "openlake check" in stats["main_fallback"]["remedy"]
 
 
+def test_a_path_of_few_bytes_gets_no_advice(url):
+    with Client(rdma_devices=["none"]) as client:
+        client.get_into(url, bytearray(len(DATA)))
+        for _ in range(8):
+            client.get_into(url, bytearray(MIB // 2))
+        stats = client.stats()
+    assert (stats["paths"]["direct"]["reasons"], stats["main_fallback"]) == ({"no_device": len(DATA)}, None)
+
+
 def test_every_byte_outside_rdma_has_a_reason(client, transport, url):
     client.put_from(f"{url}.small", b"small")
     client.get_many([f"{url}.small", client.put_from(url, DATA * 7).url])

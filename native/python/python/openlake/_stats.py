@@ -2,6 +2,7 @@
 
 from typing import Any
 
+from ._rate_limits import remedy_of
 from ._settings import Settings
 
 _FABRIC_CHECK = "run `python -m openlake check s3://BUCKET/` here, and `openlake fabric check` on the nodes"
@@ -22,6 +23,24 @@ _REMEDIES = {
     "rate_limited": "nodes relay the bytes of a user or bucket with a byte limit: ask the administrator about that limit",
     "node_relayed": "nodes relay encrypted objects, uploads to a cache, and around drives that are down: check `openlake status`",
 }
+# A few refusals in a long job do not explain its speed.
+_THROTTLED_SHARE = 0.05
+
+
+def _main_fallback(paths: dict[str, Any], throttled: dict[str, int], requests: int) -> dict[str, Any] | None:
+    """Under a rate limit no faster path helps. Nor is one worth advice if most bytes would stay where they are."""
+    total = sum(path["bytes"] for path in paths.values()) or 1
+    faults = [(count, name, reason) for name, path in paths.items() for reason, count in path["reasons"].items() if reason in _REMEDIES]
+    if throttled and sum(throttled.values()) >= _THROTTLED_SHARE * requests:
+        limit = max(throttled, key=throttled.__getitem__)
+        count, name = max((path["bytes"], name) for name, path in paths.items() if path["bytes"] or name == "http")
+        reason, remedy = "rate_limited", f"the rate limit {limit} slows this client down: {remedy_of(limit)}"
+    elif 2 * sum(count for count, *_ in faults) >= total:
+        count, name, reason = max(faults)
+        remedy = _REMEDIES[reason]
+    else:
+        return None
+    return {"path": name, "reason": reason, "bytes": count, "share": count / total, "remedy": remedy}
 
 
 def complete_stats(stats: dict[str, Any], settings: Settings) -> dict[str, Any]:
@@ -34,10 +53,6 @@ def complete_stats(stats: dict[str, Any], settings: Settings) -> dict[str, Any]:
     for (path, reason), count in stats.pop("fallbacks").items():
         # The extension module was given the transport "direct" in place of "auto".
         reasons[path]["no_device" if settings.lacks_nic and reason == "not_requested" else reason] = count
-    faults = [(count, path, reason) for path in reasons for reason, count in reasons[path].items() if reason in _REMEDIES]
-    main_fallback = None
-    if faults:
-        count, path, reason = max(faults)
-        main_fallback = {"path": path, "reason": reason, "bytes": count, "share": count / total, "remedy": _REMEDIES[reason]}
     paths = {path: {"bytes": count, "share": count / total, "reasons": reasons[path]} for path, count in totals.items()}
+    main_fallback = _main_fallback(paths, stats.setdefault("throttled", {}), stats["requests"])
     return {"endpoint_url": settings.endpoint_url, **stats, "paths": paths, "main_fallback": main_fallback}
