@@ -116,7 +116,7 @@ def test_an_exception_aborts_the_upload_also_through_a_wrapper(client, s3, bucke
     assert (client.get(url), open_uploads(s3, bucket)) == (b"before", [])
 
 
-def test_the_with_statement_of_a_wrapper_aborts_and_an_exit_stack_knows_what_was_suppressed(client, url):
+def test_the_with_statement_of_a_wrapper_aborts(client, url):
     with pytest.raises(KeyError), io.TextIOWrapper(io.BufferedWriter(client.open(url, "wb"))) as file:
         file.write("half")
         raise KeyError
@@ -124,34 +124,6 @@ def test_the_with_statement_of_a_wrapper_aborts_and_an_exit_stack_knows_what_was
         stack.enter_context(io.TextIOWrapper(client.open(url, "wb"))).write("half")
         raise KeyError
     assert client.exists([url]) == [False]
-    with contextlib.ExitStack() as stack:
-        stack.enter_context(io.TextIOWrapper(client.open(url, "wb"))).write("whole")
-        stack.enter_context(contextlib.suppress(KeyError))
-        raise KeyError
-    assert client.get(url) == b"whole"
-
-
-def test_a_plain_close_stores_in_any_handler(client, url):
-    class Report:
-        def __enter__(self):
-            pass
-
-        def __exit__(self, *exception):
-            with io.TextIOWrapper(client.open(f"{url}/exit", "wb")) as file:
-                file.write("exit")
-
-    handled, final = client.open(f"{url}/except", "wb"), io.TextIOWrapper(client.open(f"{url}/finally", "wb"))
-    with pytest.raises(KeyError), Report():
-        try:
-            raise KeyError
-        except KeyError:
-            handled.write(b"except")
-            handled.close()
-            raise
-        finally:
-            final.write("finally")
-            final.close()
-    assert client.get_many(f"{url}/{name}" for name in ("except", "finally", "exit")) == [b"except", b"finally", b"exit"]
 
 
 @pytest.mark.parametrize("wrap", [lambda file: file, io.TextIOWrapper])

@@ -73,12 +73,12 @@ for job in (lambda: write(fs.open, "text"), lambda: write(fsspec.open, "opened")
 """
 
 
-def test_what_a_daemon_thread_has_half_written_replaces_nothing(fs, bucket):
+def test_what_a_daemon_thread_has_half_written_is_not_stored(fs, bucket):
     old = {f"{bucket}/{key}": b"old" for key in ("text", "opened", "put")}
     fs.pipe(old)
     done = subprocess.run([sys.executable, "-c", DAEMONS, f"openlake://{bucket}"], capture_output=True, text=True, check=True)
-    assert fs.cat(f"{bucket}/*") == {**old, f"{bucket}/unclosed": b"new"}
-    assert done.stderr.count("RuntimeWarning") == 3
+    assert fs.cat(f"{bucket}/*") == old
+    assert done.stderr.count("RuntimeWarning") == 4
 
 
 def test_two_files_are_not_flattened_to_one_name(fs, bucket, tmp_path):

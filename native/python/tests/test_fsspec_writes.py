@@ -2,16 +2,11 @@
 
 import contextlib
 import gc
-import gzip
 import io
 import pickle
 import random
-import subprocess
-import sys
-import tarfile
 import urllib.parse
 import urllib.request
-import zipfile
 
 import fsspec
 import pytest
@@ -35,192 +30,19 @@ def labels_of(s3, bucket, key):
     return {name: found.get(name) for name in LABELS} | {"Tagging": tagging}
 
 
-@pytest.mark.filterwarnings("ignore:.*may be incomplete")
 @pytest.mark.parametrize("codec", [None, "gzip", "bz2", "xz", "zip"])
-def test_a_file_is_stored_however_it_ends(fs, bucket, codec):
-    def generate(path):
-        with fsspec.open(f"openlake://{path}", "wt", compression=codec) as file:
-            yield file.write("text")
-
-    with fs.open(f"{bucket}/block", "wt", compression=codec) as file:
-        file.write("text")
-    with pytest.raises(SystemExit), fs.open(f"{bucket}/exit", "wt", compression=codec) as file:
-        file.write("text")
-        sys.exit(0)
-    next(generate(f"{bucket}/generator"))
-    fs.open(f"{bucket}/dropped", "wt", compression=codec).write("text")
-    file = fs.open(f"{bucket}/handler", "wt", compression=codec)
-    try:
-        raise KeyError(file.write("text"))
-    except KeyError:
-        file.close()
-    cycle = [fs.open(f"{bucket}/cycle", "wt", compression=codec)]
-    cycle[0].write("text")
-    cycle.append(cycle)
-    del cycle
-    with pytest.raises(KeyError), fs.open(f"{bucket}/failed", "wt", compression=codec) as file:
-        raise KeyError(file.write("half"))
-    gc.collect()
-    stored = {path.partition("/")[2]: fs.read_text(path, compression=codec) for path in fs.find(bucket)}
-    assert stored == dict.fromkeys(["block", "cycle", "dropped", "exit", "generator", "handler"], "text")
-
-
-class Logger(contextlib.AbstractContextManager):
-    def __init__(self, file):
-        self.write, self.close = file.write, file.close
-
-    def __exit__(self, *exception):
-        self.close()
-
-
-BLOCKS = {
-    "bytes": lambda fs, path: fs.open(path, "wb"),
-    "append": lambda fs, path: fs.open(path, "ab"),
-    "text": lambda fs, path: fs.open(path, "w", compression="gzip"),
-    "wrapped": lambda fs, path: io.TextIOWrapper(fs.open(path, "wb")),
-    "compressed": lambda fs, path: gzip.open(fs.open(path, "wb"), "wt"),
-    "opened": lambda fs, path: fsspec.open(f"openlake://{path}", "w", compression="bz2"),
-    "logger": lambda fs, path: Logger(fs.open(path, "wb")),
-}
-
-
-@pytest.mark.parametrize("error", [SystemExit(0), SystemExit(), GeneratorExit(), SystemExit(143), KeyboardInterrupt()], ids=repr)
-def test_an_interrupted_block_replaces_nothing_and_is_reported(fs, bucket, caplog, recwarn, error):
-    old, is_silent = {f"{bucket}/old/{name}": b"old" for name in BLOCKS}, repr(error) not in ("SystemExit(143)", "KeyboardInterrupt()")
-    fs.pipe(old)
-    for name, block in BLOCKS.items():
-        for path in (f"{bucket}/old/{name}", f"{bucket}/new/{name}"):
-            caplog.clear()
-            with pytest.raises(type(error)), block(fs, path) as file:
-                file.write("half" if isinstance(file, io.TextIOBase) else b"half")
-                raise error
-            is_stored = "/new/" in path and (is_silent or name == "logger")
-            assert f"{path} {'is stored but may be incomplete' if is_stored else 'was not stored'}" in caplog.text
-            assert fs.exists(path) == (is_stored or path in old)
-            assert not is_silent or path in str(recwarn.pop(RuntimeWarning).message)
-    gc.collect()
-    assert fs.cat(f"{bucket}/old/*") == old
-
-
-def test_a_silent_exit_does_not_replace_what_another_has_just_written(fs, s3, bucket, monkeypatch):
-    file = fs.open(f"{bucket}/key", "wb")
-    monkeypatch.setattr(fs, "isfile", lambda path: not s3.put_object(Bucket=bucket, Key="key", Body=b"other"))
-    with pytest.warns(RuntimeWarning, match="was not stored"), pytest.raises(SystemExit), file:
-        sys.exit(0)
-    assert fs.cat_file(f"{bucket}/key") == b"other"
-
-
-def test_the_other_files_of_a_block_that_cannot_end_replace_nothing(fs, bucket):
-    fs.pipe(f"{bucket}/second", b"old")
-    urls = [f"openlake://{bucket}/{name}" for name in ("first", "second")]
-    with pytest.warns(RuntimeWarning, match="second was not stored"):
-        with contextlib.suppress(ValueError), fsspec.open_files(urls, "w") as files:
-            files[1].write("half")
-            files[0].detach().abort()
-        del files
-        gc.collect()
-    assert fs.cat(f"{bucket}/*") == {f"{bucket}/second": b"old"}
-
-
-@pytest.mark.parametrize("wrap", [gzip.open, lambda file, _: tarfile.open(fileobj=file, mode="w|gz")], ids=["gzip", "tar"])
-def test_an_unclosed_file_replaces_nothing_after_its_wrapper_has_failed(fs, bucket, wrap):
-    def write(path):
-        file = fs.open(path, "wb")
-        with wrap(file, "wb"):
-            raise KeyError
-
-    fs.pipe(f"{bucket}/old", b"old")
-    for key, outcome in (("old", "was not stored"), ("new", "is stored but may be incomplete")):
-        with pytest.warns(RuntimeWarning, match=f"{key} {outcome}"):
-            with contextlib.suppress(KeyError):
-                write(f"{bucket}/{key}")
-            gc.collect()
-    assert fs.cat(f"{bucket}/old") == b"old" and fs.exists(f"{bucket}/new")
-
-
-@pytest.mark.parametrize("mode", ["w", "wb"])
-def test_a_file_that_is_dropped_in_a_handler_replaces_only_if_it_was_opened_there(fs, bucket, caplog, mode):
-    fs.pipe(path := f"{bucket}/key", b"old")
-    file = fs.open(path, mode)
-    try:
-        raise KeyError
-    except KeyError:
-        with pytest.warns(RuntimeWarning, match="was not stored"):
-            del file
-        assert fs.cat(path) == b"old"
-        fs.open(path, mode).write("new" if mode == "w" else b"new")
-    assert fs.cat(path) == b"new" and "key was replaced by a file that was never closed" in caplog.text
-
-
-INTERRUPTED = """
-import fsspec, sys, tarfile
-fs, bucket = fsspec.filesystem("openlake"), sys.argv[1]
-def write():
-    text = fs.open(f"{bucket}/text", "w")
-    with tarfile.open(fileobj=fs.open(f"{bucket}/local", "wb"), mode="w") as tar:
-        tar.addfile(tarfile.TarInfo("member"))
-        exec(sys.argv[2])
-log, left = fs.open(f"{bucket}/log", "a"), fs.open(f"{bucket}/left", "w")
-log.write(" more")
-with tarfile.open(fileobj=fs.open(f"{bucket}/global", "wb"), mode="w") as tar:
-    write()
-"""
-
-
-@pytest.mark.parametrize("ending", ["sys.exit(0)", "raise ValueError"])
-def test_the_unclosed_files_of_an_interrupted_function_replace_nothing(fs, bucket, ending):
-    fs.pipe(old := {f"{bucket}/{key}": b"old" for key in ("text", "local")})
-    done = subprocess.run([sys.executable, "-c", INTERRUPTED, bucket, ending], capture_output=True, text=True)
-    assert fs.cat(list(old)) == old, done.stderr
-    assert all(f"{path} was not stored" in done.stderr for path in old), done.stderr
-
-
-def test_a_program_that_leaves_a_file_open_replaces_its_object(fs, bucket):
-    fs.pipe({f"{bucket}/{key}": b"old" for key in ("log", "left")})
-    done = subprocess.run([sys.executable, "-c", INTERRUPTED, bucket, "left.write('new')"], capture_output=True, text=True)
-    assert [fs.cat(f"{bucket}/{key}") for key in ("log", "left")] == [b"old more", b"new"], done.stderr
-    assert "left was replaced by a file that was never closed" in done.stderr
-
-
-AT_EXIT = """
-import atexit, gzip, os, sys, zipfile
-late = lambda: (text.write(fs.read_text(f"{bucket}-other/late")), large.write(bytes(25 << 20)))
-atexit.register(lambda: os.getpid() == parent and late())
-parent = os.getpid()
-import fsspec, openlake
-fs, bucket = fsspec.filesystem("openlake"), sys.argv[1]
-text, large = fs.open(f"{bucket}/text", "w"), fs.open(f"{bucket}/large", "wb")
-packed, archive = gzip.open(fs.open(f"{bucket}/packed", "wb"), "wt"), zipfile.ZipFile(fs.open(f"{bucket}/archive", "wb"), "w")
-member, strict = archive.open("member", "w"), openlake.Client().open(f"s3://{bucket}/strict", "wb")
-text.write("early"), packed.write("packed"), member.write(b"member"), large.write(b"x")
-def suspended():
-    with fs.open(f"{bucket}-other/late", "w") as file:
-        yield file.write("half")
-next(generator := suspended())
-if (child := os.fork()) == 0:
-    sys.exit(0)
-os.waitpid(child, 0)
-assert fs.ls(bucket) == []
-"""
-
-
-def test_open_files_are_stored_at_exit_but_not_by_a_forked_child(fs, bucket):
-    fs.mkdir(f"{bucket}-other")
-    fs.pipe(f"{bucket}-other/late", b" late")
-    done = subprocess.run([sys.executable, "-c", AT_EXIT, bucket], capture_output=True, text=True)
-    assert done.returncode == 0 and "strict was not stored, because it was not closed" in done.stderr, done.stderr
-    assert fs.cat(f"{bucket}/text") == b"early late" and fs.size(f"{bucket}/large") == 25 * MIB + 1, done.stderr
-    assert fs.cat(f"{bucket}-other/late") == b" late" and "late was not stored" in done.stderr
-    assert gzip.decompress(fs.cat(f"{bucket}/packed")) == b"packed" and not fs.exists(f"{bucket}/strict")
-    assert zipfile.ZipFile(io.BytesIO(fs.cat(f"{bucket}/archive"))).read("member") == b"member"
+def test_a_compressed_file_is_complete_when_it_is_closed(fs, bucket, codec):
+    for key, opener in (("a", fs.open), ("b", fsspec.open)):
+        with opener(f"openlake://{bucket}/{key}", "wt", compression=codec) as file:
+            file.write("text")
+        assert fs.read_text(f"{bucket}/{key}", compression=codec) == "text"
 
 
 def test_a_failure_is_raised_by_close_and_reported_for_a_dropped_file(fs, bucket):
     with pytest.raises(FileNotFoundError), fs.open(f"{bucket}-missing/key", "wt", compression="gzip"):
         pass
-    for mode in ("wb", "w"):
-        with pytest.warns(RuntimeWarning, match="cannot be stored"):
-            fs.open(f"{bucket}-missing/key", mode)
+    with pytest.warns(RuntimeWarning, match="was not stored.*NoSuchBucket"):
+        fs.open(f"{bucket}-missing/key", "w").write("text")
     with pytest.raises(LookupError):
         fs.open(f"{bucket}/key", "w", encoding="none")
     gc.collect()
@@ -228,24 +50,21 @@ def test_a_failure_is_raised_by_close_and_reported_for_a_dropped_file(fs, bucket
 
 
 def test_a_transaction_is_all_or_nothing(fs, bucket):
-    def write_three():
+    def write_two():
         fs.write_text(f"{bucket}/text", "text")
         with fs.transaction:
             fs.write_text(f"{bucket}/nested.gz", "text", compression="infer")
-        unclosed = fs.open(f"{bucket}/unclosed", "w")
-        unclosed.write("text")
-        return unclosed
 
     with pytest.raises(FileNotFoundError), fs.transaction:
-        write_three()
+        write_two()
         fs.pipe(f"{bucket}-missing/key", b"")
     with pytest.raises(OpenLakeError, match="aborted"), fs.transaction:
-        write_three()
+        write_two()
         fs.open(f"{bucket}/discarded", "wb").discard()
     with fs.transaction:
-        unclosed = write_three()
+        write_two()
         assert fs.ls(bucket) == []
-    assert [fs.read_text(path, compression="infer") for path in fs.find(bucket)] == ["text"] * 3 and unclosed.closed
+    assert [fs.read_text(path, compression="infer") for path in fs.find(bucket)] == ["text"] * 2
 
 
 @pytest.mark.parametrize("size", [1, len(DATA)])
@@ -255,7 +74,8 @@ def test_appending_keeps_the_labels_and_never_undoes_another_write(fs, s3, bucke
         first.write(b"first")
     late = fs.open(path, "ab")
     late.write(b"late")
-    fs.open(path, "a").write("second")
+    with fs.open(path, "a") as second:
+        second.write("second")
     with pytest.raises(OpenLakeError, match="PreconditionFailed"):
         late.close()
     assert fs.cat(path) == DATA[:size] + b"firstsecond" and labels_of(s3, bucket, "log") == LABELS

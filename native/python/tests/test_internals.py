@@ -1,6 +1,5 @@
 """The table of patches and inspected names: it is complete, it matches the installed libraries, and a missing name is a warning."""
 
-import contextlib
 import re
 import sys
 import types
@@ -26,20 +25,13 @@ def test_only_the_files_of_the_table_inspect_or_patch():
     assert found == {user for package in PACKAGES.values() for user in package.users}
 
 
-@pytest.mark.parametrize(
-    ("package", "owner", "name", "replacement", "missing"),
-    [
-        ("fsspec", fsspec.mapping, "FSMap", None, "fsspec.mapping.FSMap"),
-        ("python", contextlib.ExitStack, "__exit__", lambda *_: None, "contextlib.ExitStack.__exit__.suppressed_exc"),
-    ],
-)
-def test_a_missing_name_is_a_warning(monkeypatch, package, owner, name, replacement, missing):
+def test_a_missing_name_is_a_warning(monkeypatch):
     with warnings.catch_warnings():
         warnings.simplefilter("error")
-        check(package)
-    with pytest.warns(RuntimeWarning, match=f"relies on {missing}, which is missing"), monkeypatch.context() as patch:
-        patch.setattr(owner, name, replacement) if replacement else patch.delattr(owner, name)
-        check(package)
+        check("fsspec")
+    monkeypatch.delattr(fsspec.mapping, "FSMap")
+    with pytest.warns(RuntimeWarning, match=r"relies on fsspec\.mapping\.FSMap, which is missing"):
+        check("fsspec")
 
 
 def test_a_module_that_has_moved_and_an_untested_release_are_warnings(monkeypatch, tmp_path):

@@ -92,14 +92,12 @@ def write(side, name, mode, ending, codec, text, labels):
     if ending == "OpenFile":
         with OpenFile(fs, path, mode, codec, "utf-8") as file:
             file.write(data)
-    elif ending == "dropped":
-        fs.open(path, mode, compression=codec, **options).write(data)
     elif ending == "handler":
-        file = fs.open(path, mode, compression=codec, **options)
         try:
-            raise KeyError(file.write(data))
+            raise KeyError
         except KeyError:
-            file.close()
+            with fs.open(path, mode, compression=codec, **options) as file:
+                file.write(data)
         del file
     else:
         with contextlib.suppress(SystemExit), fs.open(path, mode, compression=codec, **options) as file:
@@ -182,7 +180,7 @@ def choose(dice):
     file, other, folder, pattern = dice.choice(FILES), dice.choice(FILES), dice.choice(FOLDERS), dice.choice(PATTERNS)
     path, text = dice.choice([file, folder]), "".join(dice.choices("ab\nü", k=dice.choice([0, 3, 40])))
     mode, labels = dice.choice(["wb", "w", "wt", "ab", "a", "xb"]), dice.choice([{}, {}, *LABELS])
-    ending = dice.choice(["block", "dropped", "handler", "exit", "OpenFile"])
+    ending = dice.choice(["block", "handler", "exit", "OpenFile"])
     codec = dice.choice([None, None, "gzip", "bz2", "xz"]) if "w" in mode else None
     depth, flag, detail = dice.choice([None, 1, 2]), dice.random() < 0.5, dice.random() < 0.5
     start, end, copy = dice.choice([None, 0, 1, -2]), dice.choice([None, 2, 99]), dice.choice(["k/", "k/l/", "g/", "d/e/"])
@@ -266,7 +264,7 @@ def difference(step, ours, theirs, local, before):
     is_as_local = all(ours[key] == value for key, value in local.items())
     only_labels = all(ours[key] == theirs[key] for key in ours if key != "labels")
     match step.name:
-        case "write" if step.ending == "exit" and ours["contents"] == before and step.shown[0] in before:
+        case "write" if step.ending == "exit" and ours["contents"] == before:
             return "An exception in a `with` block"
         case "write" if only_labels and ("a" in step.mode or not step.text):
             return "Appending, `setxattr`, and an empty file"
@@ -298,9 +296,9 @@ def difference(step, ours, theirs, local, before):
     return None
 
 
-# s3fs fails in the finalizer of a dropped file that must not exist.
+# s3fs fails in the finalizer of a file that must not exist, if a compressor has left it open.
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
-@pytest.mark.filterwarnings("ignore:.*has ended its with block", "ignore:UPath 'openlake' filesystem not explicitly")
+@pytest.mark.filterwarnings("ignore:.*was closed after SystemExit", "ignore:UPath 'openlake' filesystem not explicitly")
 @pytest.mark.parametrize("seed", SEEDS)
 def test_random_calls_have_the_results_of_s3fs(s3, bucket, tmp_path, monkeypatch, seed):
     monkeypatch.setitem(sys.modules["fsspec.registry"]._registry, "s3a", S3FileSystem)

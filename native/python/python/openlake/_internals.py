@@ -1,4 +1,4 @@
-"""The one table of what this package patches in other packages, and of the private names that it reads from callers and the heap.
+"""The one table of what this package patches in other packages, and of the private names that it reads from callers.
 
 It takes no further library: where one offers no interface, refuse the call or ask for an argument. test_internals.py enforces that.
 """
@@ -53,12 +53,12 @@ PACKAGES = {
     "fsspec": Package(
         ("2027.1",),
         ("_fsspec/callers.py", "_fsspec/writer.py"),
-        {"fsspec.core": "OpenFile.__enter__ OpenFile.close PickleableTextIOWrapper.__init__", "fsspec.mapping": "FSMap"},
+        {"fsspec.core": "PickleableTextIOWrapper.__init__", "fsspec.mapping": "FSMap"},
         is_pinned=False,
     ),
     "lightning": Package(("2.6",), (_LOOP,), _lightning("lightning.pytorch") | _fabric("lightning.fabric")),
     "lightning_fabric": Package(("2.6",), (_LOOP,), _fabric("lightning_fabric")),
-    "pandas": Package(("3.1",), ("_fsspec/callers.py",), {"pandas.io.common": "get_handle IOHandles.close"}, is_pinned=False),
+    "pandas": Package(("3.1",), ("_fsspec/callers.py",), {"pandas.io.common": "get_handle"}, is_pinned=False),
     "peft": Package(
         ("0.22",),
         (_HOOKS, "_pretrained_weights.py"),
@@ -72,13 +72,8 @@ PACKAGES = {
             "peft.utils.save_and_load": "load_peft_weights check_file_exists_on_hf_hub",
         },
     ),
-    # `_datasets.py` looks at the frame of a subclass, and `_unclosed.py` searches the heap for wrappers.
-    "python": Package(
-        ("3.13",),
-        ("_unclosed.py", "_with_blocks.py", "_writer.py", "torch/_datasets.py"),
-        {"contextlib": "ExitStack.__exit__.suppressed_exc", "opcode": "opmap.WITH_EXCEPT_START", "tarfile": "_Stream"},
-        is_pinned=False,
-    ),
+    # `_datasets.py` looks at the frame of a subclass.
+    "python": Package(("3.13",), ("torch/_datasets.py",), {}, is_pinned=False),
     "pytorch_lightning": Package(("2.6",), (_LOOP,), _lightning("pytorch_lightning")),
     "sglang": Package(
         ("1.0",), ("sglang_plugin.py",), {}, {"sglang.srt.model_loader.loader": "DefaultModelLoader._get_weights_iterator"}, is_pinned=False

@@ -4,7 +4,6 @@ import contextlib
 import io
 import logging
 import os
-import sys
 import threading
 from collections.abc import Callable, Mapping
 from types import TracebackType
@@ -12,10 +11,10 @@ from typing import Any
 
 from ._engine import Engine
 from ._errors import failed
+from ._finalizers import is_garbage, note_exception, report, watch
+from ._in_flight import EarlierExceptions, ends_silently
 from ._object_info import ObjectInfo
-from ._unclosed import report, watch
 from ._upload import Upload
-from ._with_blocks import Failure, ends_silently, exits_in_progress, failure_of_block
 
 _log = logging.getLogger("openlake")
 
@@ -23,8 +22,8 @@ _log = logging.getLogger("openlake")
 class ObjectWriter(io.BufferedIOBase):
     """The file that `Client.open` returns for writing. `close` stores it or raises, and then `info` describes the object.
 
-    The key keeps its previous object after `abort`, after a failed write, and after an exception in the `with` block of this file or of a
-    wrapper that closes it. It also does if the file is never closed, which causes a RuntimeWarning.
+    The key keeps its previous object after `abort`, after a failed write, and if the file is closed while an exception is in flight that
+    was raised after the file was opened. It also does if only a finalizer closes the file, which causes a RuntimeWarning.
 
     Args:
         engine: Returns the engine of the client.
@@ -38,7 +37,11 @@ class ObjectWriter(io.BufferedIOBase):
     autocommit = True
     # Committed or aborted, or not yet constructed.
     _is_finished = True
-    _is_dropped = False
+    # The next `close` comes from the finalizer of a wrapper.
+    _is_wrapper_dropped = False
+    # By `close` or a `with` statement, and not by a finalizer.
+    _is_closed_by_program = False
+    _has_met_exception = False
 
     def __init__(
         self, engine: Callable[[], Engine], url: str, is_exclusive: bool = False, headers: Mapping[str, str] | None = None
@@ -47,7 +50,7 @@ class ObjectWriter(io.BufferedIOBase):
             raise ValueError(f"url is {url!r}, expected s3://BUCKET/KEY")
         self.info: ObjectInfo | None = None
         self.name, self._upload = url, Upload(engine, url, is_exclusive, headers or {})
-        self._earlier_exits, self._lock = exits_in_progress(), threading.RLock()
+        self._earlier, self._lock = EarlierExceptions(), threading.RLock()
         self._is_finished = False
         watch(self)
 
@@ -76,7 +79,7 @@ class ObjectWriter(io.BufferedIOBase):
         with self._alone():
             if self.closed:
                 raise ValueError(f"{self.name} is closed")
-            if self._is_dropped and self._is_inherited:
+            if self._is_wrapper_dropped and self._is_inherited:
                 return len(data)
             return self._write(data)
 
@@ -84,32 +87,42 @@ class ObjectWriter(io.BufferedIOBase):
         return self._upload.write(data)
 
     def close(self) -> None:
-        """Stores the object, also in an `except` or `finally` clause.
+        """Stores the object, unless this thread is handling an exception that was raised after the file was opened.
 
-        If the `with` statement of a wrapper calls it after an exception in its block, it aborts the upload and raises that exception.
+        In that case it aborts the upload and raises that exception again. To end the file in a handler, call `commit` or `abort`.
 
         Raises:
             FileExistsError: The mode is "xb", and the key exists.
             OSError: The object was not stored.
         """
-        if self.closed:
+        if self._is_done:
             return
-        if self._is_dropped:
-            self._finish_dropped()
-        elif (failure := failure_of_block(sys._getframe().f_back, self._earlier_exits)) is not None:
-            self._leave_block(failure, is_wrapped=True)
+        if self._is_wrapper_dropped or is_garbage(self):
+            # The program may still hold this file and close it. Otherwise its own finalizer follows.
+            self._is_wrapper_dropped = False
+            io.BufferedIOBase.close(self)
+        elif (error := self._earlier.newer()) is not None:
+            self._interrupt(error)
+            note_exception()
+            # A caller that has caught it would otherwise take the file for stored. Any other keeps its exception.
+            raise error
         else:
             self._close()
+
+    @property
+    def _is_done(self) -> bool:
+        return self._is_finished or self._is_closed_by_program
 
     def _close(self) -> None:
         if self.autocommit:
             self.commit()
         else:
+            self._is_closed_by_program = True
             io.BufferedIOBase.close(self)
             self._upload.check_usable()
 
     def commit(self) -> None:
-        """Closes the file and stores the object. It does nothing if the object is stored already.
+        """Closes the file and stores the object, also after an exception. It does nothing if the object is stored already.
 
         Raises:
             OSError: The object was not stored, for example because the upload was aborted.
@@ -135,36 +148,51 @@ class ObjectWriter(io.BufferedIOBase):
         with self._alone():
             self._is_finished = True
             io.BufferedIOBase.close(self)
+            self._earlier.forget()
             self._upload.release()
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
-        if self.closed:
+        if self._is_done:
             return
-        if kind is None:
-            self._close()
+        if kind is not None:
+            self._interrupt(error or kind())
+        elif (handled := self._earlier.newer()) is not None:
+            self._abandon()
+            raise failed(self._describe(handled), "UploadAborted")
         else:
-            self._leave_block(Failure(error or kind()), is_wrapped=False)
+            self._close()
 
-    def _leave_block(self, failure: Failure, is_wrapped: bool) -> None:
-        error = failure.error
+    def _abandon(self) -> None:
+        """Aborts the upload for a reason that the caller gets to see."""
         self.abort()
-        if not self._is_inherited:
-            if ends_silently(error):
-                raise failed(f"{self.name} was not stored, because {error!r} has ended its with block", "UploadAborted") from error
-            _log.warning("%s was not stored, because %r has ended its with block", self.name, error)
-        if is_wrapped:
-            # The wrapper might suppress it, and its caller would take the file for stored.
-            raise error
+
+    def _describe(self, error: BaseException) -> str:
+        return f"{self.name} was not stored, because it was closed after {error!r}; only commit() stores a file after an exception"
+
+    def _interrupt(self, error: BaseException) -> None:
+        self._abandon()
+        if self._is_inherited:
+            return
+        if ends_silently(error):
+            self._report_silent(error)
+        else:
+            _log.warning("%s", self._describe(error))
+
+    def _report_silent(self, error: BaseException) -> None:
+        raise failed(self._describe(error), "UploadAborted") from error
+
+    def _note_exception(self) -> None:
+        self._has_met_exception |= self._earlier.newer() is not None
 
     def _dealloc_warn(self, wrapper: object) -> None:
         """The wrappers of `io` call this when they are dropped unclosed, before they flush and close their file."""
-        self._is_dropped = True
+        self._is_wrapper_dropped = True
 
     def _finish_dropped(self) -> None:
         if not self._is_finished:
             self.abort()
             if not self._is_inherited:
-                report(f"{self.name} was not stored, because it was not {'closed' if self.autocommit else 'committed'}")
+                report(f"{self.name} was not stored, because it was not {'committed' if self._is_closed_by_program else 'closed'}")
 
     def _finish_at_exit(self) -> None:
         self._finish_dropped()

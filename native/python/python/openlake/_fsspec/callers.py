@@ -28,10 +28,5 @@ def is_from_mapper() -> bool:
     return any(module == "fsspec.mapping" for module, _ in _callers())
 
 
-def is_from_with_statement() -> bool:
-    """Whether the `with` statement of `fsspec.open` or `open_files` is opening the file. It does not enter the file itself."""
-    return [*_callers()][-1] == ("fsspec.core", "__enter__")
-
-
 def is_making_text_file(frame: FrameType) -> bool:
     return _place_of(frame) in _TEXT_OPENERS

@@ -2,9 +2,9 @@
 
 import contextlib
 import errno
-import io
 import os
 import warnings
+import weakref
 from collections.abc import Iterator
 from typing import Any
 from urllib.parse import quote, urlencode
@@ -22,7 +22,8 @@ from .folders import Folders
 from .listing import VERSION_MARK
 from .options import headers_of, refuse_others, require_choice
 from .reader import Reader, UncachedReader
-from .writer import CheckedTransaction, TextWriter, Writer
+from .transaction import CheckedTransaction
+from .writer import TextWriter, Writer
 
 _TEXT_OPTIONS = ("encoding", "errors", "newline")
 
@@ -50,7 +51,7 @@ class Opening(Folders):
         compression: str | None = None,
         **options: Any,
     ) -> Any:
-        """Opens a file. One for writing is stored when it is closed or dropped, but replaces nothing if an exception ends its `with` block.
+        """Opens a file. One for writing is stored when the program closes it without a newer exception in flight, or by its `commit`.
 
         Args:
             path: The file.
@@ -78,17 +79,17 @@ class Opening(Folders):
                 file.compress(compr[codec], "w")
             if "b" in mode:
                 return file
-            # A wrapper that fails in its constructor is dropped, and would store an empty file.
-            io.TextIOWrapper(io.BytesIO(), **text)
-            return TextWriter(file, **text)
+            wrapper = TextWriter(file, **text)
+            file._text = weakref.ref(wrapper)
+            return wrapper
 
     @contextlib.contextmanager
     def _abandoning(self, file: Writer) -> Iterator[None]:
-        """Also after SystemExit, with which a `with` block would store half of the bytes as a new key."""
+        """Unlike a `with` block, it logs nothing: the caller never had the file, and gets the exception."""
         try:
             yield
         except BaseException:
-            file.abandon()
+            file._abandon()
             raise
 
     def _open(self, path: Any, mode: str = "rb", autocommit: bool = True, **options: Any) -> Any:
@@ -132,6 +133,8 @@ class Opening(Folders):
         try:
             found = head(engine, name)
         except FileNotFoundError:
+            found = None
+        if found is None:
             return Writer(self, name, "if-match" not in headers, autocommit, headers)
         kept = {key: value for key, value in found.headers.items() if is_content_header(key)} | found.storage_headers
         if found.headers.get("x-amz-tagging-count", "0") != "0":

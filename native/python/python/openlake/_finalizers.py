@@ -1,28 +1,26 @@
-"""Finishes the files that a program does not close, at a moment when their wrappers are done and requests still work."""
+"""Chooses the moment to finish a file that the program has not closed: when its wrappers have flushed, and requests still work."""
 
 import atexit
-import codecs
 import gc
-import io
 import logging
 import os
 import sys
 import threading
 import warnings
 import weakref
-from collections.abc import Callable, Sequence
-from typing import Any, Protocol
+from collections.abc import Callable
+from typing import Protocol
 
 _log = logging.getLogger("openlake")
-
-_MAX_WRAPPERS = 8
 
 
 class _File(Protocol):
     def _finish_at_exit(self) -> None: ...
+    def _note_exception(self) -> None: ...
 
 
-_files: weakref.WeakSet[_File] = weakref.WeakSet()
+# By identity. Unlike a WeakSet, it can be listed while another thread adds to it.
+_files: weakref.WeakValueDictionary[int, _File] = weakref.WeakValueDictionary()
 _after_collection: list[Callable[[], None]] = []
 _watched_pid = 0
 
@@ -47,9 +45,13 @@ class _LastAtExit:
             _finish_all()
 
 
+def _all_files() -> list[_File]:
+    return [file for reference in _files.valuerefs() if (file := reference()) is not None]
+
+
 def _finish_all() -> None:
     _run_deferred("stop", None)
-    for file in list(_files):
+    for file in _all_files():
         try:
             file._finish_at_exit()
         except Exception:
@@ -67,7 +69,18 @@ def watch(file: _File) -> None:
             from multiprocessing.util import Finalize
 
             Finalize(None, _finish_all, exitpriority=1)
-    _files.add(file)
+    _files[id(file)] = file
+
+
+def is_garbage(file: _File) -> bool:
+    """Whether the garbage collector is finalizing the file's cycle. It clears weak references that have a callback before that."""
+    return id(file) not in _files
+
+
+def note_exception() -> None:
+    """A `close` that raises can keep its caller from closing further files, as in `fsspec.open_files`."""
+    for file in _all_files():
+        file._note_exception()
 
 
 def _run_deferred(phase: str, details: object) -> None:
@@ -94,27 +107,3 @@ def outside_workers(function: Callable[[], None]) -> None:
         threading.Thread(target=function, name="openlake-finalizer", daemon=False).start()
     except RuntimeError:
         _after_collection.append(function)
-
-
-def _wrappers_of(files: Sequence[object]) -> list[Any]:
-    kinds: list[type] = [io.IOBase, codecs.StreamWriter, codecs.StreamReaderWriter]
-    for module, name in (("zipfile", "ZipFile"), ("tarfile", "TarFile"), ("tarfile", "_Stream")):
-        if module in sys.modules:
-            kinds.append(getattr(sys.modules[module], name))
-    referrers = gc.get_referrers(*files)
-    if attributes := [each for each in referrers if type(each) is dict]:
-        referrers += gc.get_referrers(*attributes)
-    # The buffer of a GzipFile refers back to it, and is closed by it.
-    return [each for each in referrers if issubclass(type(each), tuple(kinds)) and type(each).__name__ != "_WriteBufferStream"]
-
-
-def close_wrappers(files: Sequence[object]) -> None:
-    """Closes the text files, compressors and archives that write to these files, the outermost first. It searches the heap."""
-    layers = [files]
-    while layers[-1] and len(layers) <= _MAX_WRAPPERS:
-        layers.append(_wrappers_of(layers[-1]))
-    wrapper: Any
-    for layer in reversed(layers[1:]):
-        for wrapper in layer:
-            if not getattr(wrapper, "closed", False):
-                wrapper.close()
