@@ -12,14 +12,18 @@ from test_copy import contents, cp
 from openlake import _copy, _server_copy
 from openlake._cp.source import Filter, is_selected
 from openlake._cp.transfer import has_same_headers
-from openlake._invalidation import invalid_content
 
 SHARDS, INDEX, SINGLE = [f"model-{number}-of-2.safetensors" for number in (1, 2)], "model.safetensors.index.json", "model.safetensors"
 
 
+def weights(tag):
+    header = json.dumps({"w": {"dtype": "U8", "shape": [len(tag)], "data_offsets": [0, len(tag)]}}).encode()
+    return len(header).to_bytes(8, "little") + header + tag
+
+
 def sharded(tag):
     index = json.dumps({"weight_map": dict(zip("ab", SHARDS, strict=True))}).encode()
-    return {"config.json": b"{}", INDEX: index, **dict.fromkeys(SHARDS, tag)}
+    return {"config.json": b"{}", INDEX: index, **dict.fromkeys(SHARDS, weights(tag))}
 
 
 def filters(*rules):
@@ -71,40 +75,23 @@ def test_the_example_with_filters_and_its_dry_run(store, bucket, tmp_path, monke
 
 @pytest.mark.parametrize("proxy", ["s3"], indirect=True)
 def test_a_dry_run_names_what_it_would_change_and_only_reads(store, proxy, proxied, tmp_path, capsys):
-    source, target = store("new", sharded(b"new")), store("old", {"config.json": b"[]", SINGLE: b"old"})
+    source, target = store("new", sharded(b"new")), store("old", {"config.json": b"[]", SINGLE: weights(b"old")})
     _copy.copy(proxied, target, str(tmp_path), False)
     (tmp_path / f".openlake-{'0' * 32}.partial").touch()
     os.utime(tmp_path / f".openlake-{'0' * 32}.partial", (0, 0))
     before = contents(tmp_path)
     for place in (target, f"{tmp_path}/"):
-        assert _copy.copy(proxied, source, place, False, _copy.Options(is_dry_run=True)) == [True] * 4
+        assert _copy.copy(proxied, source, place, False, _copy.Options(is_dry_run=True, replace=True)) == [True] * 4
         lines = capsys.readouterr().out.splitlines()
-        assert f"(dryrun) rename: {place}{SINGLE}" in lines and f"(dryrun) invalidate: {place}config.json" in lines
+        assert lines[:2] == [f"(dryrun) delete: {place}{name}" for name in ("config.json", SINGLE)]
     assert {exchange.method for exchange in proxy.exchanges} == {"GET", "HEAD"} and contents(tmp_path) == before
-
-
-@pytest.mark.parametrize(
-    ("old", "new", "rules", "renamed"),
-    [
-        ({SINGLE: b"old"}, sharded(b"new"), ["-*.md"], {SINGLE}),
-        ({SINGLE: b"old"}, sharded(b"new"), [f"-{SHARDS[1]}"], set()),
-        ({SINGLE: b"old"}, sharded(b"new"), [f"-{SINGLE}"], set()),
-        ({SINGLE: b"old"}, {SINGLE: b"new", "pytorch_model.bin": b"new"}, ["-*.safetensors"], set()),
-        (sharded(b"old"), {SINGLE: b"new", "config.json": b"[]"}, ["-*.json"], set()),
-    ],
-)
-def test_a_filtered_copy_changes_only_what_it_selects(store, origin, capsys, old, new, rules, renamed):
-    source, target, options = store("new", new), store("old", old), filters(*rules)
-    assert set(_copy.copy(origin, source, target, False, options)) == {True}
-    selected = {name: content for name, content in new.items() if is_selected(options.filters, name)}
-    assert stored(origin, target) == {name + ".superseded" * (name in renamed): content for name, content in (old | selected).items()}
-    assert "warning" in capsys.readouterr().err
 
 
 def test_a_checkpoint_is_not_completed_without_its_excluded_data(store, origin, bucket_url):
     source, target = store("step", {".metadata": b"m", "0.distcp": b"0", "1.distcp": b"1", "log": b"l"}), f"{bucket_url}/copy/"
-    assert [error.code for error in _copy.copy(origin, source, target, False, filters("-1*")) if error is not True] == ["IncompleteFolder"]
-    assert ".metadata" not in stored(origin, target)
+    with pytest.raises(OSError, match="lacks 1.distcp, which a filter excludes"):
+        _copy.copy(origin, source, target, False, filters("-1*"))
+    assert _copy.copy(origin, source, target, False, filters("-1*", "-.metadata")) == [True, True]
     assert _copy.copy(origin, source, target, False, filters("-0*", "-log")) == [True, True]
 
 
@@ -168,24 +155,6 @@ def test_a_copy_that_a_cache_declines_fails(origin, store, declining_url):
 
 
 @pytest.mark.parametrize("proxy", ["s3"], indirect=True)
-@pytest.mark.parametrize("failing", [SHARDS, SHARDS[1:]], ids=["all shards", "one shard"])
-def test_a_failed_download_leaves_the_old_model_or_none(store, proxy, proxied, tmp_path, failing):
-    def deny(exchange):
-        # Not the first look at a file, which reads one byte.
-        if exchange.method == "GET" and exchange.path.endswith(tuple(failing)) and "range" not in exchange.headers:
-            exchange.status, exchange.reply = 403, b"<Error><Code>AccessDenied</Code></Error>"
-
-    old, new = sharded(b"old") | {"tokenizer.json": b"old"}, sharded(b"new") | {"tokenizer.json": b"new"}
-    _copy.copy(proxied, store("m", old), str(tmp_path), False)
-    proxy.before, source = deny, store("m", new)
-    _copy.copy(proxied, source, str(tmp_path), False)
-    gates = {name: invalid_content(name) for name in ("config.json", INDEX)}
-    assert contents(tmp_path) == old | ({} if failing == SHARDS else {SHARDS[0]: b"new", **gates})
-    proxy.before = lambda exchange: None
-    assert all(isinstance(outcome, bool) for outcome in _copy.copy(proxied, source, str(tmp_path), False)) and contents(tmp_path) == new
-
-
-@pytest.mark.parametrize("proxy", ["s3"], indirect=True)
 def test_a_copy_that_is_denied_with_its_tags_is_made_without_them(proxy, proxied, s3, bucket, bucket_url, capsys):
     def deny(exchange):
         if "x-amz-copy-source" in exchange.headers and "x-amz-tagging-directive" not in exchange.headers:
@@ -197,33 +166,6 @@ def test_a_copy_that_is_denied_with_its_tags_is_made_without_them(proxy, proxied
     assert s3.head_object(Bucket=bucket, Key="b/key")["ContentType"] == "text/html"
 
 
-@pytest.mark.parametrize("proxy", ["s3"], indirect=True)
-def test_a_delete_that_is_denied_ends_with_a_summary(store, proxy, monkeypatch):
-    def deny(exchange):
-        if exchange.method == "DELETE":
-            exchange.status, exchange.reply = 403, b"<Error><Code>AccessDenied</Code></Error>"
-
-    source, target, proxy.before = store("new", sharded(b"new")), store("old", {SINGLE: b"old"}), deny
-    monkeypatch.setenv("AWS_ENDPOINT_URL", proxy.url)
-    status, output = cp(source, target)
-    assert status == 1 and "cannot be deleted" in output and "3 copied, 0 already there, 1 failed" in output
-
-
-def test_a_dry_run_names_the_temporary_index(store, origin, capsys):
-    source, target = store("new", sharded(b"new")), store("old", {SINGLE: b"old"})
-    _copy.copy(origin, source, target, False, _copy.Options(is_dry_run=True))
-    assert capsys.readouterr().out.splitlines()[0] == f"(dryrun) write temporary index: {target}{INDEX}"
-
-
 def test_a_dry_run_needs_the_bucket(store, bucket_url):
     status, output = cp(store("a", {"key": b"data"}), f"{bucket_url}-missing/", "--dryrun")
     assert status == 1 and "NoSuchBucket" in output
-
-
-def test_a_dry_run_names_what_it_would_invalidate(link, local, tmp_path, capsys):
-    url, names = link("Backup"), ["config.json", SINGLE]
-    for name in names:
-        (tmp_path / name).write_bytes(b"data")
-    assert _copy.copy(local, str(tmp_path), f"{url}/", False, _copy.Options(is_dry_run=True)) == [True, True]
-    assert capsys.readouterr().out.splitlines()[:2] == [f"(dryrun) invalidate: {url}/{name}" for name in names]
-    assert not list(local.list(url))

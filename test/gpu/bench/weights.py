@@ -10,7 +10,7 @@ from rows import Ratio, throughput
 from store import BUCKET, warm_client
 
 import openlake.torch
-from openlake.torch._load import iter_as_engines
+from openlake.torch._iterate import iter_as_engines
 
 
 def loads() -> None:

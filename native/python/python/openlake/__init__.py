@@ -12,6 +12,9 @@ _MODULES = {
     "Buffer": "_buffers",
     "Client": "_client",
     "Difference": "_verification",
+    "ModelChangedError": "_errors",
+    "ModelVersion": "_versions",
+    "ModelVersions": "_versions",
     "ObjectInfo": "_object_info",
     "ObjectWriter": "_writer",
     "OpenLakeError": "_errors",
@@ -22,10 +25,11 @@ if TYPE_CHECKING:
     from ._async_client import AsyncClient
     from ._buffers import Buffer
     from ._client import Client
-    from ._errors import OpenLakeError
+    from ._errors import ModelChangedError, OpenLakeError
     from ._kv.blocks import BlockStore
     from ._object_info import ObjectInfo
     from ._verification import Difference, Verification
+    from ._versions import ModelVersion, ModelVersions
     from ._writer import ObjectWriter
 else:
     # Hidden from type checkers, which would accept any misspelled name.
@@ -45,6 +49,9 @@ __all__ = [
     "Buffer",
     "Client",
     "Difference",
+    "ModelChangedError",
+    "ModelVersion",
+    "ModelVersions",
     "ObjectInfo",
     "ObjectWriter",
     "OpenLakeError",

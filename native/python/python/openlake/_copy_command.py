@@ -29,7 +29,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     ):
         add(flag, dest="filters", action="append", default=[], type=functools.partial(Filter, is_include), metavar="PATTERN", help=text)
     add("--revision", help="the branch, tag or commit of an hf:// source (default: main)")
-    add("--dryrun", "--dry-run", action="store_true", help="print what would be copied, invalidated, renamed or deleted, and stop")
+    add("--replace", action="store_true", help="first delete the target's model if one write cannot replace it")
+    add("--dryrun", "--dry-run", action="store_true", help="print what would be copied or deleted, and stop")
     add("--recursive", action="store_true", help="not needed for folders; prefers a prefix to an object of the same name")
     add("--transport", default="auto", help="of the client (default: %(default)s)")
     add("--quiet", action="store_true", help="print no progress and no summary")
@@ -80,7 +81,7 @@ def run(parser: argparse.ArgumentParser, arguments: argparse.Namespace) -> int:
         # nohup ignores SIGHUP.
         if number != signal.SIGHUP or signal.getsignal(number) != signal.SIG_IGN:
             signal.signal(number, _stop)
-    options = Options(arguments.filters, arguments.revision, arguments.dryrun, arguments.recursive)
+    options = Options(arguments.filters, arguments.revision, arguments.dryrun, arguments.recursive, arguments.replace)
     try:
         for path in (source, target):
             if "://" not in path:

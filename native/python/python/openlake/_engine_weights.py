@@ -10,7 +10,7 @@ import torch
 from ._client import Client
 from ._model_files import files_in_index, read_local, weights_url
 from ._weight_names import CONSOLIDATED, INDEX_NAME, SINGLE_NAME, UNFINISHED_NAME, has_save_id
-from .torch._load import iter_as_engines
+from .torch._iterate import iter_as_engines
 
 
 def _sources(prefix: str, folder: str, choose: Callable[[], Iterable[str]], is_default: bool) -> list[str] | None:

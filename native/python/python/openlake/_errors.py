@@ -29,6 +29,25 @@ class OpenLakeError(OSError):
         self.code = code
 
 
+class ModelChangedError(OpenLakeError):
+    """A load has given up, because the model was replaced or deleted while it ran.
+
+    Args:
+        message: What has failed.
+        target_modified: Whether the caller's model, or the consumer of an iterator, has got some of the tensors. It must then not be
+            used before a load has succeeded. It is also an attribute.
+    """
+
+    def __init__(self, message: str, target_modified: bool = False) -> None:
+        super().__init__(message, "ModelChanged")
+        self.target_modified = target_modified
+
+
+def model_changed(url: str, target_modified: bool, detail: str) -> ModelChangedError:
+    result = "The target was modified: do not use it before a load has succeeded" if target_modified else "The target was not modified"
+    return ModelChangedError(f"the model in {url} has changed during the load, {detail}. {result}", target_modified)
+
+
 def _with_code(error: _Error, code: str) -> _Error:
     vars(error)["code"] = code
     return error

@@ -133,7 +133,7 @@ def _inherit_permissions(descriptor: int, replaced: os.stat_result) -> None:
 
 
 @contextlib.contextmanager
-def open_output(path: str, follows_link: bool = True, before_replacing: Callable[[], object] | None = None) -> Iterator[Output]:
+def open_output(path: str, follows_link: bool = True) -> Iterator[Output]:
     """A file takes the place of `path` if the block succeeds. A name that came from a key must not follow a symbolic link."""
     replaced = _status(path, False)
     if replaced is not None and os.path.isdir(path):
@@ -158,8 +158,6 @@ def open_output(path: str, follows_link: bool = True, before_replacing: Callable
             _inherit_permissions(descriptor, replaced)
         # NFS reports a failed write at a close. The lock must last until the file has its name.
         os.close(os.dup(descriptor))
-        if before_replacing is not None:
-            before_replacing()
         os.replace(partial, path)
 
 

@@ -11,6 +11,9 @@ from ._weight_names import BOUND_INDEX, SAVE_ID_KEY
 
 LOAD_FORMAT = "openlake"
 CONFIG_NAME = "config.json"
+ADAPTER_CONFIG_NAME = "adapter_config.json"
+# The list of a model's versions. With this suffix, a link uploads it after the files below its folder.
+VERSIONS_NAME = "versions.index.json"
 # With this field, transformers loads only the weights that it names.
 WEIGHTS_FIELD = "transformers_weights"
 

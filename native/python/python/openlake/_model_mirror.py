@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable, Mapping
 
 from ._client import Client, ObjectInfo
-from ._invalidation import is_invalidated
+from ._invalidated_files import is_invalidated
 from ._local_files import has_same_content
 from ._local_io import local_path, replacing
 from ._model_files import files_in_index, read_local

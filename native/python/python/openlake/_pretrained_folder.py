@@ -15,7 +15,7 @@ from typing import Any
 import torch
 
 from ._client import Client, ObjectInfo
-from ._errors import not_found
+from ._errors import model_changed, not_found
 from ._local_io import local_path
 from ._model_files import CONFIG_NAME, WEIGHTS_FIELD, files_in_index, model_prefix, parse_config, read_local
 from ._model_listing import list_model
@@ -25,10 +25,9 @@ from ._threads import in_parallel
 from .torch._exchange import read_together
 from .torch._group import Ranks
 from .torch._header import Header, SafetensorsError, read_header
-from .torch._shards import INDEX_SUFFIX, find_files, if_visible
+from .torch._shards import INDEX_SUFFIX, find_files, if_visible, is_single_file_current
 from .torch._transfer import Read, Stored
 
-ADAPTER_CONFIG_NAME = "adapter_config.json"
 _ADAPTER_NAMES = ("adapter_model.safetensors", "adapter_model.bin")
 # Logs and results, which no class of transformers reads. Each change of one would give the cache another folder.
 _RECORDS = re.compile(r"\.(arrow|csv|err|jsonl|log|out|parquet)(\.gz|\.zst)?$|\.tfevents\.|^(trainer_state|\w+_results)\.json$")
@@ -118,11 +117,22 @@ class PretrainedFolder:
     def _named(self, name: str) -> dict[str, ObjectInfo]:
         """A file, or the shards of an index."""
         client, prefix = self._client, self.prefix
-        if name.endswith(".safetensors" + INDEX_SUFFIX):
-            # This also refuses the shards of an interrupted save.
-            return {header.source.url[len(prefix) :]: header.source for header in find_files(client, prefix + name)}
-        names = files_in_index(client.get(prefix + name)) if name.endswith(".json") else [name]
-        return {each: self._listing.files.get(each) or client.stat(prefix + each) for each in names}
+        names = files_in_index(read_local(self.path, name) or client.get(prefix + name)) if name.endswith(".json") else [name]
+        if not name.endswith(".safetensors" + INDEX_SUFFIX):
+            return {each: self._listing.files.get(each) or client.stat(prefix + each) for each in names}
+        # This also refuses the shards of an interrupted save.
+        found = {header.source.url[len(prefix) :]: header.source for header in find_files(client, prefix + name)}
+        # The configuration is of the same model only if these are the shards that the listing has shown before it.
+        if set(names) != found.keys() or not all(self._is_as_listed(each, info, name) for each, info in found.items()):
+            raise model_changed(prefix, False, "between its configuration and its weights")
+        return found
+
+    def _is_as_listed(self, name: str, shard: ObjectInfo, index: str) -> bool:
+        """A linked bucket also has files that it does not list yet. The index then tells."""
+        files = self._listing.files
+        if name in files:
+            return files[name].etag == shard.etag
+        return index not in files or self._client.stat(self.prefix + index).etag == files[index].etag
 
     def adapter_files(self) -> dict[str, ObjectInfo]:
         return {name: self._listing.files[name] for name in _ADAPTER_NAMES if self.has(name)}
@@ -143,9 +153,12 @@ class PretrainedFolder:
         stems = {True: [("model", "safetensors")], False: [("pytorch_model", "bin")]}
         use_safetensors = options.get("use_safetensors")
         for stem, suffix in stems[True] + stems[False] if use_safetensors is None else stems[bool(use_safetensors)]:
-            for name in (f"{stem}{variant}.{suffix}", f"{stem}.{suffix}.index{variant}.json"):
-                if self.has(name):
-                    return self._named(name) | adapters
+            forms = [name for name in (f"{stem}{variant}.{suffix}", f"{stem}.{suffix}.index{variant}.json") if self.has(name)]
+            # transformers takes the index if the local folder lacks the single file.
+            if len(forms) > 1 and suffix == "safetensors" and not is_single_file_current(self._client, self.prefix + forms[0]):
+                del forms[0]
+            if forms:
+                return self._named(forms[0]) | adapters
         if not adapters:
             expected = f"model{variant}.safetensors, pytorch_model{variant}.bin or index of their shards"
             raise not_found(f"{self.prefix} has no {expected}", "NoSuchKey")

@@ -2,11 +2,12 @@
 
 import posixpath
 import re
-from collections.abc import Collection
+from collections import defaultdict
+from collections.abc import Collection, Iterable
 
 SINGLE_NAME = "model.safetensors"
 INDEX_NAME = "model.safetensors.index.json"
-# While a folder has parts of two saves, the index names this file. It never exists, so other readers fail too instead of loading a mixture.
+# After an interrupted save of a release up to 0.6.0, the index can name this file. It never exists.
 UNFINISHED_NAME = "save-in-progress-or-interrupted.safetensors"
 # In the metadata of each shard and of the index. Releases up to 0.3.0 replaced shards one by one, which could leave a mixture.
 SAVE_ID_KEY = "openlake_save_id"
@@ -15,9 +16,8 @@ MAX_HEADER_BYTES = 100_000_000
 # The ID precedes the numbers, because transformers and SGLang recognize a shard by the end of its name.
 SHARD = re.compile(r"(?P<stem>.+?)(?P<id>-[0-9a-f]{16})?(?P<numbers>-\d+-of-\d+)(?P<format>\.safetensors|\.bin)")
 INDEX = re.compile(r"(?P<stem>.+)(?P<format>\.safetensors|\.bin)\.index(?P<variant>\.[^/]+)?\.json")
-# The copy of the index that a save names in config.json: the revision of the configuration in its folder, and a digest of it.
+# A copy of the index, which releases up to 0.6.0 have named in config.json in a linked bucket.
 BOUND_INDEX = re.compile(r"model-r(\d+)-[0-9a-f]{16}\.safetensors\.index\.json")
-VARIANT = re.compile(r"model\.(?!safetensors)[^/]+\.safetensors")
 # Mistral's own layout: the same weights under other names. transformers ignores these files, and vLLM prefers them.
 CONSOLIDATED = re.compile(r"consolidated[^/]*\.safetensors")
 # Files that load together. Logs, datasets and Lightning's self-contained *.ckpt are not among them, and stay valid during a copy.
@@ -49,6 +49,25 @@ def whole_name(name: str) -> str | None:
 def has_save_id(name: str) -> bool:
     """Whether this is a shard whose name no other save uses."""
     return bool((shard := SHARD.fullmatch(name)) and shard["id"])
+
+
+def usual_name(name: str) -> str:
+    """The name of a shard without its ID."""
+    return SHARD.sub(r"\g<stem>\g<numbers>\g<format>", name)
+
+
+def numbered_sets(names: Iterable[str]) -> dict[tuple[str, int], set[str]]:
+    """The shards that are numbered as transformers numbers them, by what precedes and follows their number, and by their total."""
+    sets = defaultdict[tuple[str, int], set[str]](set)
+    for name in filter(is_saved_shard, names):
+        start, _, _, end = name.rsplit("-", 3)
+        sets[f"{start}-*-of-{end}", int(end.partition(".")[0])].add(name)
+    return sets
+
+
+def complete_shards(names: Iterable[str]) -> set[str]:
+    """Those of which none is missing, by their numbers."""
+    return {name for (_, total), shards in numbered_sets(names).items() if len(shards) >= total for name in shards}
 
 
 def is_saved_shard(name: str) -> bool:

@@ -5,7 +5,6 @@ import inspect
 import json
 import os
 import re
-import tempfile
 from collections.abc import Callable, Mapping
 from typing import Any
 
@@ -15,41 +14,25 @@ import torch.distributed as dist
 from . import _pretrained_hooks
 from ._client import Client, client_or_default
 from ._errors import not_found
-from ._invalidation import invalid_content, is_invalidated
-from ._model_files import CONFIG_NAME, model_prefix, parse_config, read_local
+from ._invalidated_files import invalid_content
+from ._model_files import ADAPTER_CONFIG_NAME, CONFIG_NAME, model_prefix, parse_config, read_local
 from ._object_info import is_url
-from ._pretrained_folder import ADAPTER_CONFIG_NAME, PretrainedFolder, cached_file, cached_folder
-from ._pretrained_weights import save_keeping_weights
-from ._publish.layout import Parts, new_save_id
-from ._weight_names import SAVE_ID_KEY, SHARD
+from ._pretrained_folder import PretrainedFolder, cached_file, cached_folder
+from ._pretrained_options import NOT_FOR_BUCKETS, refuse_options
+from ._pretrained_save import save_to_bucket
 from .torch._group import Ranks, joined
-from .torch._header import SafetensorsError, serialize
-from .torch._process import warn
-from .torch._shards import if_visible
-from .torch._store import store_files
+from .torch._header import SafetensorsError
+from .torch._reloading import Attempt, reloading
+from .torch._store import SaveOptions
 
 # The client with which each prefix was last loaded, or None for the default. A library that passes the URL back has no other.
 _CLIENTS: dict[str, Client | None] = {}
 _BASE_FIELD = "base_model_name_or_path"
 _ADAPTER_LINK = ".openlake-adapter"
-_CARD_NAME = "README.md"
 _CONTAINERS = ("_modules", "peft_config", "_peft_config")
 _NAME_FIELDS = ("name_or_path", "_name_or_path", _BASE_FIELD)
-# transformers accepts any keyword, and would ignore these.
-_S3_PARAMETER = re.compile(r"[A-Z][A-Za-z]{2,}|aws_\w+|endpoint_url|(region|profile)_name|client_kwargs|anon")
 # A tokenizer takes a file that it does not find for none, and may then have no vocabulary.
 _FILE_OPTION = re.compile(r"(?!gguf_)\w+_file|vocab|merges")
-_NOT_FOR_BUCKETS = ("revision", "version_id", "storage_options")
-_NOT_FOR_SAVES = ("subfolder", "repo_id", "commit_message", "commit_description", "private", "create_pr")
-
-
-def _refuse(options: Mapping[str, Any], names: tuple[str, ...]) -> None:
-    for name, value in options.items():
-        # A prefix has one revision, which programs for the Hub call "main".
-        if (name in names or _S3_PARAMETER.fullmatch(name)) and value not in (None, False, "") and (name, value) != ("revision", "main"):
-            # The options of a store can hold its keys.
-            shown = "set" if isinstance(value, Mapping) or name not in names else repr(value)
-            raise ValueError(f"{name} is {shown}: expected none, because the URL and the client alone select the files in a bucket")
 
 
 def _rename(loaded: Any, urls: Mapping[str, str], seen: set[int]) -> None:
@@ -78,22 +61,30 @@ def _load(
     load: Callable[[str], Any], kind: str, url: str, given: Client | None, progress: bool, options: dict[str, Any], may_stream: bool = False
 ) -> Any:
     """`kind` says which weights `load` reads: those of a "model", an "adapter", an "adapter and base", or "none"."""
-    with contextlib.ExitStack() as together:
-        ranks, prefix = together.enter_context(joined(options.pop("group", None))), model_prefix(url)
-        _refuse(options, _NOT_FOR_BUCKETS)
+    group, given_options = options.pop("group", None), dict(options)
 
-        def load_alone(folder: str) -> Any:
-            # transformers may run collectives of its own, between which a failure cannot be reported.
-            together.close()
-            return load(folder)
+    def load_once(attempt: Attempt) -> Any:
+        # `load` uses this dictionary, in which an attempt puts the paths of its local folder.
+        options.clear()
+        options.update(given_options)
+        with contextlib.ExitStack() as together:
+            ranks, prefix = together.enter_context(joined(group)), model_prefix(url)
+            refuse_options(options, NOT_FOR_BUCKETS)
 
-        previous, _CLIENTS[prefix] = _CLIENTS.get(prefix), given
-        try:
-            return _load_in_folder(load_alone, kind, url, given, progress, options, ranks, may_stream)
-        except BaseException:
-            # Objects that were loaded earlier still need theirs.
-            _CLIENTS[prefix] = previous
-            raise
+            def load_alone(folder: str) -> Any:
+                # transformers may run collectives of its own, between which a failure cannot be reported.
+                together.close()
+                return load(folder)
+
+            previous, _CLIENTS[prefix] = _CLIENTS.get(prefix), given
+            try:
+                return _load_in_folder(load_alone, kind, url, given, progress, options, ranks, may_stream, attempt)
+            except BaseException:
+                # Objects that were loaded earlier still need theirs.
+                _CLIENTS[prefix] = previous
+                raise
+
+    return reloading(given, url, group, load_once)
 
 
 def _fetch_files(options: dict[str, Any], client: Client | None = None) -> None:
@@ -130,12 +121,13 @@ def _load_in_folder(
     options: dict[str, Any],
     ranks: Ranks | None,
     may_stream: bool,
+    attempt: Attempt,
 ) -> Any:
     client, subfolder, urls = client_or_default(given), options.pop("subfolder", None), {}
     adapter_subfolder = None
     # With this key, the adapter is a local folder that names the URL as its base.
     if kind == "model" and (hub := dict(options.get("adapter_kwargs") or {})) and "_adapter_model_path" not in hub:
-        _refuse(hub, _NOT_FOR_BUCKETS)
+        refuse_options(hub, NOT_FOR_BUCKETS)
         adapter_subfolder, options["adapter_kwargs"] = hub.pop("subfolder", None), hub
         if adapter_subfolder and (adapter_subfolder == subfolder or not subfolder and not _has_file(url, CONFIG_NAME)):
             subfolder, adapter_subfolder = adapter_subfolder, None
@@ -149,6 +141,7 @@ def _load_in_folder(
             folder = PretrainedFolder(client, url, subfolder, options, progress)
             on_failure.callback(folder.remove)
             urls[folder.path] = url
+            attempt.urls.append(folder.prefix)
             folder.download_small_files()
             return folder
 
@@ -176,8 +169,9 @@ def _load_in_folder(
             hold_adapter(own)
         if model is not None:
             if read_local(model.path, CONFIG_NAME) == invalid_content(CONFIG_NAME):
-                raise SafetensorsError(f"{model.prefix} has no whole model: a save is replacing it, or was interrupted")
+                raise SafetensorsError(f"{model.prefix} has no whole model, because a save was interrupted")
             model.download_side_weights(weights := model.model_files())
+            attempt.is_reading = True
             held.enter_context(model.holding(weights, ranks, may_stream))
         loaded = load(own.path)
         if model is not None and _is_offloaded(loaded):
@@ -209,7 +203,7 @@ def _from_pretrained(
 def _load_adapter(method: Any, url: str, arguments: tuple[Any, ...], client: Client | None, progress: bool, options: dict[str, Any]) -> Any:
     # transformers takes the arguments of the Hub in this dict, and PEFT as keywords.
     if hub := dict(options.get("adapter_kwargs") or {}):
-        _refuse(hub, _NOT_FOR_BUCKETS)
+        refuse_options(hub, NOT_FOR_BUCKETS)
         options.update(subfolder=hub.pop("subfolder", options.get("subfolder")), adapter_kwargs=hub)
     return _load(lambda folder: method(folder, *arguments, **options), "adapter", url, client, progress, options)
 
@@ -236,6 +230,7 @@ def from_pretrained(
 
     Raises:
         FileNotFoundError: The prefix has no objects, or not the weights that `cls` needs.
+        ModelChangedError: Saves have replaced the model during each attempt, or it was deleted.
         ValueError: An option cannot apply to a bucket, such as `revision`.
     """
     return _from_pretrained(cls, cls.from_pretrained, url, arguments, client, progress, {**options, "group": group})
@@ -259,63 +254,24 @@ def load_adapter(model: Any, url: str, *arguments: Any, client: Client | None = 
     return _load_adapter(model.load_adapter, url, arguments, client, progress, options)
 
 
-def save_pretrained(obj: Any, url: str, *, client: Client | None = None, progress: bool = True, **options: Any) -> None:
-    """`obj.save_pretrained` to the folder at `url`. It replaces the model there, as `openlake.torch.save_model` does.
+def save_pretrained(
+    obj: Any, url: str, *, replace: bool = False, client: Client | None = None, progress: bool = True, **options: Any
+) -> None:
+    """`obj.save_pretrained` to the folder at `url`. It replaces the model there in one write, or raises.
 
     Args:
         obj: A model, an adapter, a tokenizer, a processor, a configuration or a pipeline.
         url: The prefix of the files.
+        replace: Whether to delete the old files first if one write cannot replace them. A failed save then leaves no model.
         client: By default, a client that is configured by the environment.
         progress: Whether to show a progress bar if standard error is a terminal.
         **options: For `obj.save_pretrained`, such as `max_shard_size` or `variant`.
 
     Raises:
-        FileExistsError: The folder has `consolidated*.safetensors`, which vLLM would load instead.
+        FileExistsError: The folder has a model that one write cannot replace. Nothing was written.
         ValueError: An option cannot apply to a bucket, such as `push_to_hub`.
     """
-    _save(obj, lambda folder: obj.save_pretrained(folder, **options), url, client, progress, options)
-
-
-def _fetch_card(client: Client, prefix: str, folder: str) -> bool:
-    """PEFT updates the model card that it finds. False if the bucket has one that must stay, because it cannot be read now."""
-    try:
-        info = if_visible(lambda: client.stat(prefix + _CARD_NAME))
-        if info is not None and not is_invalidated(client, info):
-            client.download_file(info.url, os.path.join(folder, _CARD_NAME))
-    except OSError as error:
-        warn(f"{prefix}{_CARD_NAME} is not updated, because it cannot be read: {error}")
-        return False
-    return True
-
-
-def _save(obj: Any, save: Callable[[str], Any], url: str, given: Client | None, progress: bool, options: Mapping[str, Any]) -> Any:
-    """Returns the result of `save`. For a tokenizer or a processor, that is its files, which become URLs."""
-    client, prefix = client_or_default(given), model_prefix(url)
-    _refuse(options, _NOT_FOR_BUCKETS + _NOT_FOR_SAVES)
-    if options.get("distributed_checkpoint"):
-        raise ValueError("distributed_checkpoint is True: expected False, because ranks share no folder. Use openlake.torch.StorageWriter")
-    if options.get("push_to_hub"):
-        raise ValueError("push_to_hub is True: expected False, because the weights are in no local folder")
-    files: dict[str, Parts] = {}
-    with tempfile.TemporaryDirectory(prefix="openlake-") as folder:
-        may_write_card = not hasattr(obj, "create_or_update_model_card") or _fetch_card(client, prefix, folder)
-        card = read_local(folder, _CARD_NAME)
-        result, weights = save_keeping_weights(save, folder) if hasattr(obj, "state_dict") else (save(folder), {})
-        for parent, _, names in os.walk(folder):
-            for name in sorted(names):
-                with open(path := os.path.join(parent, name), "rb") as file:
-                    files[os.path.relpath(path, folder)] = [file.read()]
-    # A rank that saves nothing has only the card that was fetched.
-    if not may_write_card or files == {_CARD_NAME: [card]}:
-        files.pop(_CARD_NAME, None)
-    save_id = new_save_id()
-    for name, (tensors, metadata) in weights.items():
-        files[name] = serialize(tensors, {**(metadata or {}), SAVE_ID_KEY: save_id} if SHARD.fullmatch(name) else metadata)
-    if files:
-        store_files(client, prefix, files, progress, save_id)
-    if type(result) in (list, tuple):
-        return type(result)(each.replace(folder + os.sep, prefix, 1) if isinstance(each, str) else each for each in result)
-    return result
+    save_to_bucket(obj, lambda folder: obj.save_pretrained(folder, **options), url, client, SaveOptions(progress, replace), options)
 
 
 def _take_own(url: str, options: dict[str, Any]) -> tuple[Client | None, bool]:
@@ -323,15 +279,22 @@ def _take_own(url: str, options: dict[str, Any]) -> tuple[Client | None, bool]:
     return options.pop("client", None) or _CLIENTS.get(model_prefix(url)), options.pop("progress", True)
 
 
-def _hooked_save_pretrained(method: Any, url: str, /, *arguments: Any, **options: Any) -> Any:
+def _take_own_of_save(url: str, options: dict[str, Any]) -> tuple[Client | None, SaveOptions]:
     client, progress = _take_own(url, options)
+    return client, SaveOptions(progress, options.pop("replace", False))
+
+
+def _hooked_save_pretrained(method: Any, url: str, /, *arguments: Any, **options: Any) -> Any:
+    client, own = _take_own_of_save(url, options)
     named = dict(zip(list(inspect.signature(method).parameters)[1:], arguments, strict=False))
-    return _save(method.__self__, lambda folder: method(folder, *arguments, **options), url, client, progress, named | options)
+    return save_to_bucket(method.__self__, lambda folder: method(folder, *arguments, **options), url, client, own, named | options)
 
 
 def _hooked_save_model(method: Any, url: str, /, *arguments: Any, **options: Any) -> Any:
     """The Trainer writes some files itself, and the weights of a module that is no model of transformers."""
-    return _save(method.__self__.model, lambda folder: method(folder, *arguments, **options), url, *_take_own(url, options), {})
+    return save_to_bucket(
+        method.__self__.model, lambda folder: method(folder, *arguments, **options), url, *_take_own_of_save(url, options), {}
+    )
 
 
 def _hooked_from_pretrained(method: Any, url: str, /, *arguments: Any, **options: Any) -> Any:

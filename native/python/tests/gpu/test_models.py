@@ -11,7 +11,7 @@ from openlake import Client
 from openlake.torch import Chunk, iter_tensors, load_file, load_model, save_file, save_model
 from openlake.torch._exchange import exchange, fill
 from openlake.torch._group import Ranks
-from openlake.torch._load import iter_as_engines
+from openlake.torch._iterate import iter_as_engines
 from openlake.torch._shards import find_tensors
 
 MIB = 1 << 20

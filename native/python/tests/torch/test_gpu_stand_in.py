@@ -24,7 +24,7 @@ from openlake.torch import (
     save_file,
     save_model,
 )
-from openlake.torch._load import iter_as_engines
+from openlake.torch._iterate import iter_as_engines
 
 pytestmark = pytest.mark.filterwarnings("ignore:torch.distributed is")
 WEIGHTS = {f"w{n}": torch.randn(shape).bfloat16() for n, shape in enumerate([(), (7,), (300, 1001), (1500, 1024)])}

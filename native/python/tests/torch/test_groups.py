@@ -14,7 +14,7 @@ import torch.distributed.checkpoint as dcp
 from ranks import on_ranks
 
 from openlake import Client, OpenLakeError
-from openlake.torch import Chunk, StorageReader, StorageWriter, _exchange, _load, iter_tensors, load_file, load_model, save_file
+from openlake.torch import Chunk, StorageReader, StorageWriter, _exchange, _iterate, iter_tensors, load_file, load_model, save_file
 
 RANKS = int(os.environ.get("OPENLAKE_TEST_RANKS", 3))
 
@@ -75,7 +75,7 @@ def test_each_kind_of_load_fetches_the_model_once(prefix, tensors):
 
     def with_own_experts(rank, client, group):
         skipped = {"layer1", "layer4"} - {["layer1", "layer4"][rank % 2] if rank < 2 else None} | ({"layer3"} if rank == 1 else set())
-        found = _load.iter_as_engines(client, [prefix], lambda name: name not in skipped, group=group)
+        found = _iterate.iter_as_engines(client, [prefix], lambda name: name not in skipped, group=group)
         assert_equal(dict(found), {name: tensor for name, tensor in tensors.items() if name not in skipped})
 
     def checkpoint(rank, **options):
@@ -248,6 +248,6 @@ def test_without_a_group_ranks_start_at_different_files(prefix, monkeypatch):
         with pytest.raises(InterruptedError):
             load_file(prefix, client=Stopping())
         assert list(dict(iter_tensors(prefix))) == names
-        streamed = _load.iter_as_engines(Client(), [prefix], lambda _: True, in_any_order=True)
+        streamed = _iterate.iter_as_engines(Client(), [prefix], lambda _: True, in_any_order=True)
         assert list(dict(streamed)) == names[8 * rank :] + names[: 8 * rank]
     assert len(set(requested.values())) == 2

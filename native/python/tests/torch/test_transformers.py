@@ -13,7 +13,7 @@ from language_model import MODEL
 from transformers import AutoConfig, AutoModelForCausalLM, AutoTokenizer, MixtralConfig
 
 from openlake import Client
-from openlake.torch import SafetensorsError, _load, iter_tensors, load_file, save_file
+from openlake.torch import SafetensorsError, _iterate, iter_tensors, load_file, save_file
 from openlake.transformers import from_pretrained, save_pretrained
 
 
@@ -118,14 +118,14 @@ def test_an_interrupted_overwrite_loads_the_previous_model_or_fails(observed, pr
 def test_streamed_tensors_are_the_callers_and_stay_within_the_bound(prefix, monkeypatch):
     tensors = {f"t{number:02}": torch.rand(size) for number, size in enumerate([1000, 0, 90_000, 3, 20_000] * 8)}
     save_file(tensors, prefix, max_shard_bytes=1 << 20)
-    alive, peaks, allocate = weakref.WeakValueDictionary(), [], _load.allocate_unpooled
+    alive, peaks, allocate = weakref.WeakValueDictionary(), [], _iterate.allocate_unpooled
 
     def counting(*arguments):
         alive[len(peaks)] = tensor = allocate(*arguments)
         peaks.append(sum(each.nbytes for each in list(alive.values())))
         return tensor
 
-    monkeypatch.setattr(_load, "allocate_unpooled", counting)
+    monkeypatch.setattr(_iterate, "allocate_unpooled", counting)
     assert [name for name, tensor in iter_tensors(prefix, read_ahead_bytes=500_000) if torch.equal(tensor, tensors[name])] == list(tensors)
     assert max(peaks) <= 500_000 + 360_000
     kept = dict(iter_tensors(prefix, read_ahead_bytes=1, names=["t02", "t04"], slices={"t02": slice(5, 9)}))

@@ -1,9 +1,9 @@
 """The parts of `python -m openlake cp`, which `_copy.py` combines. In the order in which they run:
 
 source        finds the files, with `hub` for the Hugging Face Hub
-selection     which of them are copied, with `hollow` for weights that are none
-target        which writes would replace a source or each other, and what stays at the target
-plan          gathers the facts for the planner of `_publish`, with `comparison` for what the target has already
+selection     which of them are copied, with `leftovers` for what earlier saves have left and `hollow` for weights that are none
+target        which writes would replace a source or each other
+plan          gathers the facts for the planner of `_publish`, with `comparison` for what the target has already, and `renaming`
 executor      carries out the plan, with `transfer` for the bytes of one file
 outcome       the result for each file
 """

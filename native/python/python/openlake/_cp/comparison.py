@@ -1,12 +1,12 @@
-"""Finds out whether the target has a file already. A comparison may read both sides, so its result is kept."""
+"""Finds out whether the target has a file already."""
 
 from collections.abc import Callable
 
 from .._client import Client
-from .._invalidation import exists
 from .._local_files import has_same_content, stat_with_checksum
 from .._local_io import is_stream
 from .._object_info import is_url
+from .._presence import exists
 from .._publish.facts import State
 from .._publish.target import Target
 from . import transfer
@@ -19,37 +19,12 @@ Equality = bool | None
 # Errors of a HEAD that do not tell whether the object exists.
 _CODES_OF_UNKNOWN_OBJECT = ("AccessDenied", "InvalidObjectState", "ServiceUnavailable", "SlowDown")
 _STATES: dict[Equality, State] = {True: "same", False: "changed", None: "added"}
-_UNKNOWN_VERSION = object()
 
 
 class Comparisons:
     def __init__(self, target: Target, has_copy: Callable[[Client, str, str], Equality]) -> None:
         self._target = target
         self._has_copy = has_copy
-        # Both are by source.
-        self._states: dict[str, State] = {}
-        # Of the target's files, before their comparison.
-        self._versions: dict[str, object] = {}
-
-    def known_state(self, file: File) -> State | None:
-        """None if the file was not compared for the plan."""
-        return self._states.get(file.source)
-
-    def remember(self, file: File) -> None:
-        """Compares a file for the plan, before the first write."""
-        # For objects, the versions would cost a request each.
-        version = _UNKNOWN_VERSION if self._target.is_bucket else self._target.version_of(str(file.name))
-        self._states[file.source] = self.compare(file)
-        self._versions[file.source] = version
-
-    def refresh(self, file: File) -> State:
-        """For a remembered file. Another copy may have replaced it since, or may do so during a comparison."""
-        while True:
-            version = self._target.version_of(str(file.name))
-            if version == self._versions[file.source]:
-                return self._states[file.source]
-            self._states[file.source] = self.compare(file)
-            self._versions[file.source] = version
 
     def compare(self, file: File) -> State:
         """If either end is a stream, the file counts as added."""

@@ -2,125 +2,89 @@
 
 import contextlib
 import os
-import posixpath
-import sys
 from collections.abc import Sequence
 
 from .._engine import Progress
 from .._errors import failed
 from .._local_io import local_path, open_output
+from .._model_files import shards_of
 from .._object_info import is_url
 from .._partial_files import remove_leftovers
 from .._progress import progress_bar
-from .._publish.executor import Executor
-from .._publish.order import MARKERS, is_written_last
-from .._publish.steps import Step
+from .._publish.order import is_marker, is_written_last
+from .._publish.roles import is_pipeline, prefix_of
 from .._publish.target import Target
 from .._weight_names import is_model_file
+from .._write_quorum import require_writable
 from . import transfer
 from .comparison import Comparisons
 from .outcome import Outcome, concerns_one_file, report
 from .plan import CopyPlan
-from .selection import Selection
-from .source import SMALL_BYTES, File, for_each, say
+from .source import File, for_each, say
 from .target import place_of
 
-_DRY_RUN_VERBS = {
-    "guard": "write temporary index",
-    "gate": "invalidate",
-    "invalidate": "invalidate",
-    "invalidate_unseen": "invalidate",
-    "set_aside": "rename",
-    "delete": "delete",
-    "unbind": "remove transformers_weights",
-}
+
+class Overtaken(Exception):
+    """Another writer has replaced an index since the plan was made, and may have deleted the new shards."""
 
 
-class Copy(Executor):
-    def __init__(self, target: Target, selection: Selection, comparisons: Comparisons, plan: CopyPlan) -> None:
-        super().__init__(target)
-        self.missing = [str(file.name) for file, _ in selection.refused]
-        self.warnings = list(plan.warnings)
+class Copy:
+    def __init__(self, target: Target, comparisons: Comparisons, plan: CopyPlan) -> None:
+        self.target = target
         self._client = target.client
-        self._selection = selection
         self._comparisons = comparisons
-        self._steps = plan.steps
-        self._ordered = plan.ordered
-        self._unordered = plan.unordered
-        self._gate_names = {name for step in plan.steps if step.action == "gate" for name in step.names}
-        self._outcomes: list[Outcome] = []
-        # Of the current write. They count as missing only after it, so that the order within a step does not matter.
+        self._plan = plan
+        self._states = plan.steps.states
+        # The files that have failed in earlier turns.
+        self._missing: list[str] = []
+        # Those of the current turn. They count as missing only after it, so that the order within a turn does not matter.
         self._failed: list[str] = []
         # By source: the small objects that were read ahead.
         self._fetched: dict[str, bytes | OSError] = {}
         self._advance: Progress = int
 
     def copy(self, label: str, has_progress: bool) -> list[Outcome]:
-        files = self._selection.files
+        plan = self._plan
+        files = [*plan.unordered, *plan.ordered.values()]
         total_bytes = None if any(file.is_stream for file in files) else sum(file.size for file in files)
-        try:
-            with progress_bar("Copying", label, total_bytes, has_progress) as bar:
-                self._advance = bar or int
-                self.run(self._steps)
-        except OSError as error:
-            if getattr(error, "code", None) != "SupersededWeights":
-                raise
-            self._fail_remaining(error)
-        finally:
-            for warning in self.warnings:
-                say(warning)
-        return self._outcomes
+        if plan.steps.deleted_first:
+            self._delete_old_model(plan.steps.deleted_first)
+        outcomes: list[Outcome] = []
+        with progress_bar("Copying", label, total_bytes, has_progress) as bar:
+            self._advance = bar or int
+            for turn, names in enumerate(plan.steps.writes):
+                outcomes += self._write([*(() if turn else plan.unordered), *(plan.ordered[name] for name in names)])
+        self._delete_replaced(plan.steps.deleted_last)
+        return outcomes
 
-    def _fail_remaining(self, error: OSError) -> None:
-        print(f"error: {error}", file=sys.stderr)
-        remaining = len(self._selection.files) - len(self._outcomes)
-        # If no file is left that could fail, the removal counts as one.
-        self._outcomes += [error] * max(remaining, 1)
-
-    def apply(self, step: Step) -> None:
-        if self._is_overtaken(step):
-            return
-        try:
-            super().apply(step)
-        except OSError as error:
-            if step.action not in ("set_aside", "delete"):
-                raise
-            raise failed(str(error), "SupersededWeights") from error
-
-    def _is_overtaken(self, step: Step) -> bool:
-        """These steps make the folder unloadable at once. Comparing takes long, and another copy may have finished it meanwhile."""
-        if step.action not in ("guard", "invalidate", "invalidate_unseen"):
-            return False
-        copied = [name for name in step.names if name in self._ordered]
-        return bool(copied) and not any(map(self.is_pending, copied))
-
-    def is_pending(self, name: str) -> bool:
-        file = self._ordered.get(name)
-        if file is None:
-            # It is to be removed.
-            return self.target.has(name)
-        if self._comparisons.known_state(file) is None:
-            return True
-        with contextlib.suppress(OSError, ValueError):
-            return self._comparisons.refresh(file) != "same"
-        return True
-
-    def require_sources(self, names: Sequence[str]) -> None:
+    def _delete_old_model(self, names: Sequence[str]) -> None:
+        """A copy that is certain to fail is refused while the old model still loads."""
+        new = [file for name, file in self._plan.ordered.items() if self._states[name] != "same"]
         link_of = self.target.link_of if self.target.is_bucket else None
-        files = [self._ordered[name] for name in names]
-        for_each(lambda file: transfer.require_source(self._client, file, link_of), files)
+        for_each(lambda file: transfer.require_source(self._client, file, link_of), new)
+        if self.target.is_bucket:
+            require_writable(self._client, map(self.target.place, [*names, *(str(file.name) for file in new)]))
+        for name in names:
+            self._delete(name)
 
-    def delete(self, name: str) -> None:
-        super().delete(name)
-        if name not in self.set_aside:
-            self.warnings.append(f"deleted {self.target.place(name)}, which the copied weights supersede")
+    def _delete_replaced(self, names: Sequence[str]) -> None:
+        """The new indexes hide these, so the copy has succeeded even if they stay."""
+        incomplete = {prefix_of(name) for name in self._missing if is_model_file(name)}
+        for name in names:
+            if not name.startswith(tuple(incomplete)):
+                try:
+                    self._delete(name)
+                except OSError as error:
+                    say(f"the older {self.target.place(name)} cannot be deleted, and readers that ignore the index load it too: {error}")
 
-    def write(self, names: Sequence[str]) -> None:
-        files = self._unordered + [self._ordered[name] for name in names]
-        self._unordered = []
+    def _delete(self, name: str) -> None:
+        self.target.delete(name)
+
+    def _write(self, files: list[File]) -> list[Outcome]:
         self._failed = []
-        self._outcomes += for_each(self._copy_or_report, files, prepare=self._read_ahead)
-        self.missing += self._failed
+        outcomes = for_each(self._copy_or_report, files, prepare=self._read_ahead)
+        self._missing += self._failed
+        return outcomes
 
     def _read_ahead(self, files: list[File]) -> None:
         """Reads in batches the small objects that no local file can equal."""
@@ -131,8 +95,8 @@ class Copy(Executor):
         self._fetched.update(zip(urls, contents, strict=True))
 
     def _needs_download(self, file: File) -> bool:
-        if self._comparisons.known_state(file) == "changed":
-            return True
+        if file.name in self._states:
+            return self._states[str(file.name)] != "same"
         with contextlib.suppress(OSError, ValueError):
             return not os.path.exists(place_of(self.target, file))
         return False
@@ -149,51 +113,33 @@ class Copy(Executor):
     def _copy_one(self, file: File) -> bool:
         """Returns whether the target lacked the file."""
         name = str(file.name)
-        if file.name in self._selection.unread:
-            raise self._selection.unread[name]
-        is_closed_gate = self.begin(name)
         is_there = self._is_there(file)
-        needs_write = is_closed_gate or not is_there
-        # In a bucket, a file that is there already fails too, because it tells readers that an incomplete folder is complete.
-        if self.missing and (needs_write or self.target.is_bucket):
+        # In a bucket, a file that is there already fails too if it tells readers that an incomplete folder is complete.
+        if self._missing and (not is_there or self.target.is_bucket and is_written_last(name)):
             self._require_complete(name)
-        if needs_write:
-            self._transfer(file)
-        else:
+        if is_there:
             self._skip(file)
+        else:
+            self._transfer(file)
         return not is_there
 
     def _is_there(self, file: File) -> bool:
         """Between prefixes, the headers count too."""
-        if not self._has_same_content(file):
+        if (self._states.get(str(file.name)) or self._comparisons.compare(file)) != "same":
             return False
-        is_between_prefixes = self.target.is_bucket and is_url(file.source)
+        is_between_prefixes = self.target.is_bucket and is_url(file.source) and file.name not in self._plan.rewritten
         return not is_between_prefixes or transfer.has_same_headers(self._client, file.source, place_of(self.target, file))
 
-    def _has_same_content(self, file: File) -> bool:
-        state = self._comparisons.known_state(file)
-        # Another copy may have invalidated a gate since, and then have ended. To check a local file costs no request.
-        is_worth_checking = file.name in self._gate_names or not self.target.is_bucket
-        if state is None:
-            state = self._comparisons.compare(file)
-        elif is_worth_checking:
-            state = self._comparisons.refresh(file)
-        return state == "same"
-
     def _require_complete(self, name: str) -> None:
-        """Readers and restores take a folder with one of the last files for complete. A model behind a gate stays whole while it can."""
-        if name not in self.gates and not is_written_last(name):
-            return
-        for missing in self.missing:
+        for missing in self._missing:
             if self._depends_on(name, missing):
                 raise failed(f"it would complete a folder that lacks {missing}", "IncompleteFolder")
 
     def _depends_on(self, name: str, other: str) -> bool:
-        folder = posixpath.dirname(name)
-        if name.endswith(MARKERS):
-            return other.startswith(posixpath.join(folder, ""))
-        is_of_same_model = is_model_file(other) and posixpath.dirname(other) == folder
-        return is_of_same_model or other in self._selection.indexes.get(name, ())
+        if is_marker(name) or is_pipeline(name) and is_model_file(other):
+            return other.startswith(prefix_of(name))
+        is_of_same_model = is_model_file(name) and is_model_file(other) and prefix_of(other) == prefix_of(name)
+        return is_of_same_model or other in self._plan.indexes.get(name, ())
 
     def _skip(self, file: File) -> None:
         self._advance(file.size)
@@ -201,35 +147,24 @@ class Copy(Executor):
             remove_leftovers(os.path.dirname(place_of(self.target, file)))
 
     def _transfer(self, file: File) -> None:
-        if self.target.is_bucket:
-            self._to_bucket(file)
+        name = str(file.name)
+        if name in self._plan.versions and self.target.version_of(name) != self._plan.versions[name]:
+            self._withdraw_shards(name)
+            raise Overtaken
+        if name in self._plan.rewritten:
+            self.target.write(name, self._plan.rewritten[name])
+            self._advance(file.size)
+        elif self.target.is_bucket:
+            transfer.to_bucket(self._client, file, place_of(self.target, file), self._advance)
         else:
             self._to_local(file)
 
-    def _to_bucket(self, file: File) -> None:
-        url = place_of(self.target, file)
-        advance = self._advance
-        if file.name in self.gates:
-            # An upload reports its last byte before it commits. A copy within the store has no such moment.
-            is_long_upload = not is_url(file.source) and file.size > SMALL_BYTES
-            if is_long_upload:
-                advance = self._closing_gate_at_last_byte(file)
-            else:
-                self.before_commit(str(file.name))
-        transfer.to_bucket(self._client, file, url, advance)
-
-    def _closing_gate_at_last_byte(self, file: File) -> Progress:
-        sent_bytes = 0
-
-        def advance(count: int) -> None:
-            nonlocal sent_bytes
-            was_incomplete = sent_bytes < file.size
-            sent_bytes += count
-            if was_incomplete and sent_bytes >= file.size:
-                self.before_commit(str(file.name))
-            self._advance(count)
-
-        return advance
+    def _withdraw_shards(self, index: str) -> None:
+        """The next attempt must not rely on shards that the other writer is about to delete."""
+        if (text := self.target.read(index)) is not None:
+            for shard in self._plan.indexes[index] - shards_of(index, text):
+                if self._states.get(shard) == "added":
+                    self.target.delete(shard)
 
     def _to_local(self, file: File) -> None:
         if file.name is None:
@@ -237,27 +172,19 @@ class Copy(Executor):
             _make_parent(path)
         else:
             path = local_path(self.target.root, file.name)
-        output = open_output(path, file.name is None, lambda: self.before_commit(str(file.name)))
         fetched = self._fetched.pop(file.source, None)
-        transfer.to_local(self._client, file, output, self._advance, self.target.link_of, fetched)
+        transfer.to_local(self._client, file, open_output(path, file.name is None), self._advance, self.target.link_of, fetched)
 
 
 class DryRun(Copy):
     """Compares as a copy does, and prints each change instead of making it."""
 
-    def apply(self, step: Step) -> None:
-        if step.action in ("write", "warn"):
-            super().apply(step)
-        elif step.action in _DRY_RUN_VERBS:
-            self._print(step)
+    def _delete_old_model(self, names: Sequence[str]) -> None:
+        for name in names:
+            self._delete(name)
 
-    def _print(self, step: Step) -> None:
-        for name in step.names:
-            is_renamed = step.action == "delete" and name in self.set_aside
-            if not is_renamed:
-                print(f"(dryrun) {_DRY_RUN_VERBS[step.action]}: {self.target.place(name)}")
-        if step.action == "set_aside":
-            self.set_aside.update(step.names)
+    def _delete(self, name: str) -> None:
+        print(f"(dryrun) delete: {self.target.place(name)}")
 
     def _read_ahead(self, files: list[File]) -> None:
         pass

@@ -1,155 +1,133 @@
-"""Gathers the facts of a copy for the planner. Only the files whose order or availability matters become part of the plan."""
+"""Gathers the facts of a copy for the planner. Only the files of models, and those that are written last, become part of the plan."""
 
-import posixpath
-from collections.abc import Callable
+import functools
+from collections.abc import Callable, Mapping
 from typing import NamedTuple
 
-from .._publish.executor import MAY_MIX
-from .._publish.facts import Change, Folder, Remote, State
-from .._publish.one_model import models_to_observe
+from .._model_files import shards_of
+from .._publish.conflicts import find_conflicts
+from .._publish.equivalence import are_equivalent
+from .._publish.facts import Change, Folder, State
+from .._publish.layout import rename_in_index
 from .._publish.order import is_written_last
-from .._publish.plan import plan_publish
-from .._publish.remote import observe_remote
-from .._publish.steps import Step
+from .._publish.plan import Plan, Request, plan_publish
+from .._publish.roles import optional_settings
 from .._publish.target import Target
-from .._weight_names import BOUND_INDEX, SINGLE_NAME, is_model_file, saved_models
+from .._weight_names import is_model_file, whole_name
 from .comparison import Comparisons
 from .outcome import concerns_one_file
+from .renaming import rename_shards
 from .selection import Selection
-from .source import File, for_each
-from .target import may_overwrite_sources, place_of
-
-# So many names almost certainly reach every erasure set.
-_MAX_TESTED_OTHERS = 1000
+from .source import File, for_each, read, say
 
 
 class Scope(NamedTuple):
-    """Where a copy writes, and what it must leave alone there."""
+    """Where a copy writes, and what it may delete there."""
 
     target: Target
-    # The paths or URLs of all files of the source, which may lie below the target.
-    sources: set[str]
-    is_wanted: Callable[[str], bool]
-
-    def may_remove(self, name: str) -> bool:
-        if not self.is_wanted(name):
-            return False
-        is_source = self.target.is_bucket and self.target.place(name) in self.sources
-        return not is_source
+    may_remove: Callable[[str], bool]
+    # Whether a model that one write cannot replace is deleted first.
+    replace: bool
 
 
 class CopyPlan(NamedTuple):
-    steps: list[Step]
-    # The files that the steps name.
-    ordered: dict[str, File]
-    # The others, which are part of the first write.
+    steps: Plan
+    # The files that the steps name, by their names at the target.
+    ordered: Mapping[str, File]
+    # The others, which are part of the first write, and are compared then.
     unordered: list[File]
-    warnings: list[str]
+    # The shards of each index.
+    indexes: Mapping[str, set[str]] = {}
+    # The content of the indexes whose shards are renamed.
+    rewritten: Mapping[str, bytes] = {}
+    # The version that each replaced index had.
+    versions: Mapping[str, object] = {}
+
+
+def plan_file(files: list[File]) -> CopyPlan:
+    """One file is one write."""
+    return CopyPlan(Plan([], {}, [[]], []), {}, files)
 
 
 def plan_copy(scope: Scope, selection: Selection, comparisons: Comparisons) -> CopyPlan:
-    together = _compare_model_files(scope, selection.files, comparisons)
-    models = saved_models(selection.weights)
-    folder = scope.target.observe(models | models_to_observe(together))
-    tested = _others_to_test(scope, selection.files, together, folder, comparisons)
-    ordered = together | _by_name(tested) | _by_name(_weights_and_last_files(selection))
+    target = scope.target
+    indexes = {name: shards_of(name, text) for name, text in selection.indexes.items()}
+    shards = set[str]().union(*indexes.values())
+    files = {str(file.name): file for file in selection.files}
+    ordered = {name: file for name, file in files.items() if name in shards or _needs_order(name)}
+    unordered = [file for name, file in files.items() if name not in ordered]
 
-    # A file that is not compared yet is planned only for its turn.
-    states: dict[str, State] = {name: comparisons.known_state(file) or "same" for name, file in ordered.items()}
-    changing_sources = {name: file.source for name, file in together.items() if states[name] != "same"}
-    remote = _observe_link(scope.target, folder, {name: states[name] for name in together})
-    change = Change(
-        files=states,
-        together=together.keys(),
-        models=models,
-        indexes={name: shards for name, shards in selection.indexes.items() if name in states},
-        is_copy=True,
-        incomplete=selection.incomplete,
-        may_remove=scope.may_remove,
-        may_invalidate=not may_overwrite_sources(scope.target, changing_sources),
+    local_versions = {} if target.is_bucket else {name: target.version_of(name) for name in indexes}
+    folder, states = _observe(target, ordered, comparisons)
+    change = Change(states, indexes, is_copy=True, may_remove=scope.may_remove)
+    renamed = rename_shards(folder, change, lambda shard, name: comparisons.compare(ordered[shard]._replace(name=name)) == "same")
+    if renamed:
+        # Other names are of no use to a model that conflicts with the target in any case.
+        conflicts = find_conflicts(folder, _with_names(target, folder, change, selection, renamed)[0], scope.replace)
+        renamed = {shard: name for shard, name in renamed.items() if not any(name in conflict.new for conflict in conflicts)}
+    change, rewritten = _with_names(target, folder, change, selection, renamed)
+
+    root = target.root.removesuffix("/") + "/"
+    steps = plan_publish(folder, change, Request(root, scope.replace, "--replace", functools.partial(target.uploads, folder.names)))
+    _warn_of_older_settings(scope, folder, change, steps)
+    known_versions = target.etags if target.is_bucket else local_versions
+    return CopyPlan(
+        steps,
+        ordered={renamed.get(name, name): file._replace(name=renamed.get(name, name)) for name, file in ordered.items()},
+        unordered=unordered,
+        indexes={name: set(each) for name, each in change.indexes.items()},
+        rewritten=rewritten,
+        versions={name: known_versions[name] for name in indexes if steps.states[name] == "changed" and name in known_versions},
     )
 
-    steps = plan_publish(folder, change, remote)
-    unordered = [file for file in selection.files if file.name not in ordered]
-    warnings = _unprotected_remote(change, remote) + _undeleted_at_remote(scope.target, folder, change, remote, steps)
-    return CopyPlan(steps, ordered, unordered, warnings)
+
+def _needs_order(name: str) -> bool:
+    return is_model_file(name) or is_written_last(name)
 
 
-def _by_name(files: list[File]) -> dict[str, File]:
-    return {str(file.name): file for file in files}
+def _observe(target: Target, files: Mapping[str, File], comparisons: Comparisons) -> tuple[Folder, dict[str, State]]:
+    folder = target.observe(files)
+    link = target.link_of(target.client._engine(), target.root) if target.is_bucket and files else None
+    # With WriteBack, a HEAD also finds what only the remote has.
+    is_complete = folder.is_listed and (link is None or link.mode != "WriteBack")
 
-
-def _compare_model_files(scope: Scope, files: list[File], comparisons: Comparisons) -> dict[str, File]:
-    """Returns the files that load together, without those that could not be compared."""
-    model_files = [file for file in files if is_model_file(file.name or "")]
-    _compare_all(scope, model_files, comparisons)
-    return _by_name([file for file in model_files if comparisons.known_state(file)])
-
-
-def _compare_all(scope: Scope, files: list[File], comparisons: Comparisons) -> None:
-    def compare(file: File) -> None:
-        if comparisons.known_state(file):
-            return
+    def state_of(file: File) -> State:
+        name = str(file.name)
+        if is_complete and name not in folder.names:
+            return "added"
         try:
-            # A target that is also a source must stay readable. Without a comparison, it is not invalidated.
-            if place_of(scope.target, file) not in scope.sources:
-                comparisons.remember(file)
+            state = comparisons.compare(file)
+            is_json = state == "changed" and name.endswith(".json") and is_model_file(name) and not whole_name(name)
+            return "equivalent" if is_json and are_equivalent(name, target.read(name), read(target.client, file)) else state
         except (OSError, ValueError) as error:
-            # The copy of the file meets an error of its own again, and reports it.
+            # The copy of the file meets this error again, and reports it.
             if not concerns_one_file(error):
                 raise
+            return "changed" if name in folder.names else "added"
 
-    for_each(compare, files)
-
-
-def _others_to_test(scope: Scope, files: list[File], together: dict[str, File], folder: Folder, comparisons: Comparisons) -> list[File]:
-    """The other files whose erasure sets must be available before the first write.
-
-    An unavailable set ends the copy at any file, and old and new files of any name may then load together.
-    But the copy of a large dataset starts without waiting for all comparisons.
-    """
-    replaces_model = bool(folder.names) or any(comparisons.known_state(file) == "changed" for file in together.values())
-    is_small_folder = 1 < len(files) <= _MAX_TESTED_OTHERS
-    if not (scope.target.is_bucket and (replaces_model or is_small_folder)):
-        return []
-    _compare_all(scope, files, comparisons)
-    others = [file for file in files if file.name not in together]
-    changed = [file for file in others if comparisons.known_state(file) == "changed"]
-    added = [file for file in others if comparisons.known_state(file) == "added"]
-    return (changed + added)[:_MAX_TESTED_OTHERS]
+    states = dict(for_each(lambda file: (str(file.name), state_of(file)), list(files.values())))
+    if unlisted := [name for name, state in states.items() if state != "added" and name not in folder.names]:
+        folder = target.observe(files, also=unlisted)
+    return folder, states
 
 
-def _weights_and_last_files(selection: Selection) -> list[File]:
-    """They need their turn even if they were not compared."""
-    return [file for file in selection.files if file.name in selection.weights or is_written_last(str(file.name))]
+def _with_names(
+    target: Target, folder: Folder, change: Change, selection: Selection, renamed: Mapping[str, str]
+) -> tuple[Change, dict[str, bytes]]:
+    """Also returns the indexes that name a renamed shard."""
+    affected = [index for index, shards in change.indexes.items() if not renamed.keys().isdisjoint(shards)]
+    rewritten = {index: rename_in_index(index, selection.indexes[index], renamed) for index in affected}
+    states: dict[str, State] = {name: state for name, state in change.files.items() if name not in renamed}
+    states.update({name: "same" if name in folder.names else "added" for name in renamed.values()})
+    states.update(
+        {index: "same" if target.read(index) == text else "changed" for index, text in rewritten.items() if index in folder.names}
+    )
+    indexes = {index: {renamed.get(name, name) for name in shards} for index, shards in change.indexes.items()}
+    return change._replace(files=states, indexes=indexes), rewritten
 
 
-def _observe_link(target: Target, folder: Folder, states: dict[str, State]) -> Remote:
-    changed = [name for name, state in states.items() if state == "changed"]
-    added = [name for name, state in states.items() if state == "added"]
-    return observe_remote(target, present=[*changed, *sorted(folder.names)], added=added)
-
-
-def _unprotected_remote(change: Change, remote: Remote) -> list[str]:
-    """Warns if old and new files may meet at a remote, because the plan may not invalidate them."""
-    replaces_files = bool(change.together_in("changed"))
-    changes_several = len(change.together_in("changed", "added")) > 1
-    if remote.uploads and not change.may_invalidate and replaces_files and changes_several:
-        return [f"the files are not invalidated, because the source may be the same objects at the remote. So {MAY_MIX}"]
-    return []
-
-
-def _undeleted_at_remote(target: Target, folder: Folder, change: Change, remote: Remote, steps: list[Step]) -> list[str]:
-    """Warns of the obsolete files that readers would still open at a remote that gets no deletes."""
-    if not remote.uploads or remote.sends_deletes:
-        return []
-    kept = {name for step in steps if step.action == "invalidate" for name in step.related}
-    if change.models:
-        # An earlier save may have deleted a single file, which only its configuration hid at the remote.
-        single_files = {posixpath.join(posixpath.dirname(config), SINGLE_NAME) for config in folder.bound_configs}
-        kept |= single_files.difference(change.files)
-    # No reader opens a bound index that no configuration names.
-    places = [target.place(name) for name in sorted(kept) if not BOUND_INDEX.fullmatch(posixpath.basename(name))]
-    if not places:
-        return []
-    return [f"if the link ignores deletes, its remote may fail to load until you delete these there: {', '.join(places)}"]
+def _warn_of_older_settings(scope: Scope, folder: Folder, change: Change, steps: Plan) -> None:
+    """They stay beside an unchanged configuration, because they may be the user's own."""
+    settings = {name for anchor in change.files for name in optional_settings(anchor) if name in folder.names}
+    if older := sorted(filter(scope.may_remove, settings.difference(change.files, steps.deleted_first))):
+        say(f"the source lacks these, and readers apply them to the copied model: {', '.join(map(scope.target.place, older))}")

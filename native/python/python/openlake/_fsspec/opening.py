@@ -13,8 +13,8 @@ from fsspec.callbacks import DEFAULT_CALLBACK
 from fsspec.compression import compr
 from fsspec.core import get_compression
 
-from .._invalidation import exists
 from .._local_files import content_type_of, write_file
+from .._presence import exists
 from .._requests import is_replicated, replication_status
 from .._server_copy import is_content_header, read_tags
 from .entries import head

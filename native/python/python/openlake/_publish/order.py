@@ -1,27 +1,28 @@
 """Decides the order of the writes: a file that leads readers to others is written after them."""
 
 import enum
-import posixpath
-from collections.abc import Collection, Iterable
+from collections.abc import Mapping
 from typing import NamedTuple
 
-from .._model_files import CONFIG_NAME
-from .._weight_names import INDEX, SHARD, formats
-from .steps import Step
+from .._model_files import CONFIG_NAME, VERSIONS_NAME
+from .._weight_names import INDEX, is_model_file
+from .facts import State
+from .roles import base_of, family_of, is_anchor, is_entry
 
 # These tell readers that all below their folder is complete.
-MARKERS = (".metadata", "_SUCCESS")
-# The default `uploadLast` of a link, which can only keep the order of writes.
-_LAST_SUFFIXES = (*MARKERS, ".index.json", "/" + CONFIG_NAME)
+_MARKERS = (".metadata", "_SUCCESS", VERSIONS_NAME)
 
 
 class _Stage(enum.IntEnum):
-    # What readers do not see yet comes first, because a failure there costs no model.
-    INVISIBLE = enum.auto()
+    # If the folder has a model, one such file is the whole change. Otherwise, new weights must not complete it with old files.
+    OVERWRITTEN = enum.auto()
+    # What readers do not see yet, such as new shards.
+    DATA = enum.auto()
     WEIGHTS = enum.auto()
-    SETTINGS = enum.auto()
     INDEXES = enum.auto()
-    CONFIGS_AND_GATES = enum.auto()
+    SETTINGS = enum.auto()
+    ANCHORS = enum.auto()
+    CONFIGS = enum.auto()
     MARKERS = enum.auto()
 
 
@@ -31,43 +32,39 @@ class _Turn(NamedTuple):
     stage: _Stage
     # The negated depth, so that a subfolder is complete before its parent says so.
     height: int = 0
-    kind: str = ""
+    kind: int = 0
 
 
-class Writes(NamedTuple):
-    # Up to the indexes. The first step is there even if it has no names.
-    data: list[Step]
-    # These tell readers that a folder is complete.
-    completing: list[Step]
+def is_marker(name: str) -> bool:
+    return name.endswith(_MARKERS)
 
 
 def is_written_last(name: str) -> bool:
-    return f"/{name}".endswith(_LAST_SUFFIXES)
+    """As with the default `uploadLast` of a link, which can only keep the order of writes."""
+    return is_marker(name) or name.endswith(".index.json") or base_of(name) == CONFIG_NAME
 
 
-def order_writes(names: Iterable[str], visible: Collection[str], gates: Collection[str]) -> Writes:
-    by_turn: dict[_Turn, list[str]] = {_Turn(_Stage.INVISIBLE): []}
-    for name in names:
-        by_turn.setdefault(_turn_of(name, visible, gates), []).append(name)
-    turns = sorted(by_turn)
-    return Writes(
-        data=[Step("write", by_turn[turn]) for turn in turns if turn.stage <= _Stage.INDEXES],
-        completing=[Step("write", by_turn[turn]) for turn in turns if turn.stage > _Stage.INDEXES],
-    )
+def order_writes(files: Mapping[str, State]) -> list[list[str]]:
+    """The names of one list may be written in parallel. The first list, even if empty, is the turn of all files that need no order."""
+    by_turn: dict[_Turn, list[str]] = {_Turn(_Stage.OVERWRITTEN): []}
+    has_overwritten = any(_turn_of(*file).stage == _Stage.OVERWRITTEN for file in files.items())
+    for name, state in files.items():
+        turn = _turn_of(name, state)
+        by_turn.setdefault(_Turn(_Stage.OVERWRITTEN) if turn.stage == _Stage.DATA and not has_overwritten else turn, []).append(name)
+    return [by_turn[turn] for turn in sorted(by_turn)]
 
 
-def _turn_of(name: str, visible: Collection[str], gates: Collection[str]) -> _Turn:
-    base = posixpath.basename(name)
+def _turn_of(name: str, state: State) -> _Turn:
     height = -name.count("/")
-    for marker in MARKERS:
-        if name.endswith(marker):
-            return _Turn(_Stage.MARKERS, height, marker)
+    if is_marker(name):
+        return _Turn(_Stage.MARKERS, height, next(position for position, marker in enumerate(_MARKERS) if name.endswith(marker)))
     if name.endswith(".index.json") or INDEX.fullmatch(name):
-        return _Turn(_Stage.INDEXES, height, base)
-    if base == CONFIG_NAME or name in gates:
-        return _Turn(_Stage.CONFIGS_AND_GATES, height, base)
-    if name not in visible:
-        return _Turn(_Stage.INVISIBLE)
-    if SHARD.fullmatch(name) or formats(name) or name.endswith(".distcp"):
+        return _Turn(_Stage.INDEXES, height)
+    if is_entry(name):
         return _Turn(_Stage.WEIGHTS)
-    return _Turn(_Stage.SETTINGS)
+    is_setting = is_model_file(name) and name.endswith((".json", ".jinja", ".model", ".txt"))
+    if state == "changed" and (is_setting or family_of(name)):
+        return _Turn(_Stage.OVERWRITTEN)
+    if is_anchor(name):
+        return _Turn(_Stage.CONFIGS if base_of(name) == CONFIG_NAME else _Stage.ANCHORS, height)
+    return _Turn(_Stage.SETTINGS if is_setting else _Stage.DATA)

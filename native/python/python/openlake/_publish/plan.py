@@ -1,70 +1,73 @@
-"""Plans the steps that publish a folder. After each of them, a reader loads the previous save, the new one, or nothing."""
+"""Plans the writes and deletes that publish a folder, or refuses the change."""
 
-from .facts import Change, Folder, Remote
-from .obsolete import Obsolete, entries_of, files_of, find_obsolete
-from .one_model import find_rivals
+import errno
+from collections.abc import Callable, Iterable
+from typing import NamedTuple
+
+from .conflicts import Conflict, find_conflicts
+from .facts import Change, Folder, State
 from .order import order_writes
-from .protection import Protection, choose_protection, protective_steps
-from .removal import removal_steps
-from .steps import Step
+from .removal import replaced_shards, whole_model
+from .roles import family_of
+
+_MAX_NAMED = 8
 
 
-def plan_publish(folder: Folder, change: Change, remote: Remote) -> list[Step]:
-    obsolete = find_obsolete(folder, change)
-    protection = choose_protection(folder, change, remote, obsolete)
-    steps = [
-        *_preconditions(change, obsolete, protection),
-        *protective_steps(protection, obsolete),
-        *_writes_and_removals(change, obsolete, protection),
-        # The data of the previous checkpoint, which nothing names any more.
-        Step("discard", sorted(change.unused)),
-        *_warnings(folder, change, obsolete),
-    ]
-    # The first write stays even without names, for the files that a copy has omitted.
-    return [step for step in steps if step.names or step.action == "write"]
+class Request(NamedTuple):
+    """What the user has asked for."""
+
+    # The URL or path of the target, with a final slash.
+    root: str
+    may_delete_first: bool
+    # How the caller spells that option.
+    option: str
+    # Whether a link uploads the target. It is asked only after a conflict.
+    uploads: Callable[[], bool]
 
 
-def _preconditions(change: Change, obsolete: list[Obsolete], protection: Protection) -> list[Step]:
-    """A change that is certain to fail halfway is refused while the previous model still loads."""
-    steps = []
-    removes_model = bool(entries_of(obsolete))
-    replaces_files = removes_model or "changed" in change.files.values()
-    fixed_names = _fixed_names(change, obsolete)
-    if replaces_files and len(fixed_names) > 1:
-        steps.append(Step("require_writable", fixed_names))
-    if removes_model or protection.blocks_readers:
-        steps.append(Step("require_sources", change.together_in("changed", "added")))
-    return steps
+class Plan(NamedTuple):
+    """Unless `deleted_first` has names, a reader loads the previous model or the new one after each write and delete."""
+
+    deleted_first: list[str]
+    # Of the new files, once those are deleted.
+    states: dict[str, State]
+    # In this order. The names of one list may be written in parallel.
+    writes: list[list[str]]
+    # Nothing names these any more.
+    deleted_last: list[str]
 
 
-def _fixed_names(change: Change, obsolete: list[Obsolete]) -> list[str]:
-    """The files that must be written or deleted under exactly these names, and so in the erasure sets of these names."""
-    names = [*_fixed_writes(change), *entries_of(obsolete)]
-    for old in obsolete:
-        # A new index hides the old shards, so these may stay.
-        if old.index_name not in change.files:
-            names += old.shards
-    return names
+def plan_publish(folder: Folder, change: Change, request: Request) -> Plan:
+    """Raises FileExistsError for a change that would mix two models."""
+    conflicts = find_conflicts(folder, change)
+    if request.may_delete_first and (exact := find_conflicts(folder, change, is_exact=True)) and (conflicts or not request.uploads()):
+        conflicts = exact
+    doomed = {conflict.prefix: whole_model(conflict, folder, change) for conflict in conflicts}
+    if problems := [problem for conflict in conflicts if (problem := _refusal(conflict, doomed[conflict.prefix], change, request))]:
+        raise FileExistsError(errno.EEXIST, "\n".join(problems))
+
+    deleted_first = [name for names in doomed.values() for name in names if change.may_remove(name)]
+    deleted = set(deleted_first)
+    states: dict[str, State] = {name: "added" if name in deleted else state for name, state in change.files.items()}
+    deleted_last = [name for name in replaced_shards(folder, change) if name not in deleted]
+    return Plan(deleted_first, states, order_writes(states), deleted_last)
 
 
-def _fixed_writes(change: Change) -> list[str]:
-    if change.is_copy:
-        return [name for name, state in change.files.items() if state != "same"]
-    # A save writes the unchanged files too, but can move its new shards to another erasure set.
-    shards = change.indexed_shards()
-    return [name for name, state in change.files.items() if state != "added" or name not in shards]
+def _refusal(conflict: Conflict, doomed: list[str], change: Change, request: Request) -> str | None:
+    def listed(names: Iterable[str]) -> str:
+        bases = [name.removeprefix(conflict.prefix) for name in names]
+        return ", ".join(bases[:_MAX_NAMED]) + (f" and {len(bases) - _MAX_NAMED} more" if len(bases) > _MAX_NAMED else "")
 
-
-def _writes_and_removals(change: Change, obsolete: list[Obsolete], protection: Protection) -> list[Step]:
-    writes = order_writes(change.files, protection.visible, protection.gate_names)
-    removals = [step for old in obsolete for step in removal_steps(old, change, protection)]
-    if protection.is_atomic:
-        return [*writes.data, *writes.completing, *removals]
-    # A new configuration must not lead to the old weights.
-    return [*writes.data, *removals, *writes.completing]
-
-
-def _warnings(folder: Folder, change: Change, obsolete: list[Obsolete]) -> list[Step]:
-    """For the weights that stay, although a reader may take them for the new ones."""
-    rivals = find_rivals(folder, change, removed=files_of(obsolete))
-    return [Step("warn", each.names, folder=each.folder, warning=each.warning) for each in rivals]
+    reasons = []
+    if conflict.switches:
+        reasons.append(f"{listed(conflict.switches)} would change")
+    if conflict.rivals:
+        reasons.append(f"the old {listed(conflict.rivals)} would stay in effect")
+    problem = f"{request.root}{conflict.prefix} has a model that one write cannot replace: {', and '.join(reasons)}. Nothing was written"
+    if request.uploads():
+        return f"{problem}. Use a new prefix. {request.option} is refused in a bucket that uploads, whose remote would get a mixture"
+    if protected := [name for name in doomed if not change.may_remove(name) and (name in conflict.rivals or family_of(name))]:
+        return f"{problem}. Use a new prefix, or {request.option} without a filter that keeps {listed(protected)}"
+    if not request.may_delete_first:
+        return f"{problem}. Use a new prefix, or {request.option} to delete the old model first"
+    return None

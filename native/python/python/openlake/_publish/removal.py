@@ -1,59 +1,57 @@
-"""Decides how the obsolete files of one model go, and in which order."""
+"""Decides which old files are deleted: the shards that a new index has replaced, or on request a whole model."""
 
-import posixpath
-
-from .._weight_names import BOUND_INDEX, INDEX
-from .facts import Change
-from .obsolete import Obsolete
-from .protection import Protection
-from .steps import Step
-
-
-def removal_steps(old: Obsolete, change: Change, protection: Protection) -> list[Step]:
-    """They are skipped if a file of the new model has failed."""
-    names = _in_order_of_removal(old) + _leftover_guard(old, change, protection)
-    # Those that are invalid since the start were set aside then.
-    precious = [name for name in names if name in old.precious and name not in protection.invalidation.at_start]
-    steps = [
-        Step("unbind", old.unbound),
-        Step("set_aside", precious),
-        *_invalidation_steps(old, change, protection),
-        *_delete_steps(old, change, names),
-    ]
-    return [step._replace(folder=old.folder) for step in steps]
+from .._model_files import ADAPTER_CONFIG_NAME, CONFIG_NAME
+from .._weight_names import BOUND_INDEX, INDEX, SHARD, has_save_id, is_saved_shard, usual_name, whole_name
+from .conflicts import Conflict
+from .facts import Change, Folder
+from .order import is_marker
+from .roles import ADAPTER_FAMILY, MAIN_FAMILY, base_of, beside, family_of, is_anchor, is_entry, optional_settings
 
 
-def _in_order_of_removal(old: Obsolete) -> list[str]:
-    """Indexes go last: without its index, vLLM would load the old shards together with a new single file."""
-    names = [*old.entries, *old.shards]
-    weights = [name for name in names if not INDEX.fullmatch(name)]
-    indexes = [name for name in names if INDEX.fullmatch(name)]
-    return weights + indexes
+def replaced_shards(folder: Folder, change: Change) -> list[str]:
+    """With those of interrupted saves. A save that is still running loses its shards too, and notices that at its commit."""
+    written = {index for index in change.indexes if change.writes(index)}
+    wholes = set(map(whole_name, written))
+    unbound = {index for index in folder.indexes if whole_name(index) in wholes and _is_unbound(index, folder, change)}
+    staying = [shards for index, shards in folder.indexes.items() if index not in change.files and index not in unbound]
+    in_use = set(change.files).union(*change.indexes.values(), *staying)
+
+    replaced = {shard for index in written | unbound for shard in folder.indexes.get(index, ()) if shard in folder.names}
+    for name in filter(SHARD.fullmatch, folder.names):
+        if whole_name(name) in wholes and (has_save_id(name) or is_saved_shard(name) and not change.is_copy):
+            replaced.add(name)
+    # An interrupted copy has left these, if it had already switched to their renamed successors.
+    renamed = {usual_name(shard) for shards in change.indexes.values() for shard in shards if has_save_id(shard)}
+    replaced.update(name for name in renamed if name in folder.names)
+    return sorted(filter(change.may_remove, (replaced | unbound) - in_use))
 
 
-def _leftover_guard(old: Obsolete, change: Change, protection: Protection) -> list[str]:
-    """A guard that no new index has overwritten."""
-    is_left = old.index_name in protection.guards and old.index_name not in change.files
-    return [old.index_name] if is_left else []
+def _is_unbound(index: str, folder: Folder, change: Change) -> bool:
+    """Whether it is a copy of an index that no configuration will name."""
+    config = beside(index, CONFIG_NAME)
+    is_rewritten = change.files.get(config, "same") != "same"
+    return bool(BOUND_INDEX.fullmatch(base_of(index))) and (is_rewritten or folder.bound_indexes.get(config) != index)
 
 
-def _invalidation_steps(old: Obsolete, change: Change, protection: Protection) -> list[Step]:
-    """The remote gets the new model before it loses the old one."""
-    lingering = protection.invalidation.before_delete.get(old.model)
-    if not lingering:
-        return []
-    written = [name for name in change.files if posixpath.dirname(name) == old.folder]
-    return [Step("await", written + old.unbound), Step("invalidate", lingering, related=lingering)]
+def whole_model(conflict: Conflict, folder: Folder, change: Change) -> list[str]:
+    """In the order of deletion, so that the folder stops loading first.
 
+    These are the old files of the parts that the change has, so a tokenizer costs no weights, and an adapter not its base. What is equal
+    to its new version stays, unless readers take it for a sign that the folder is complete.
+    """
+    families = set(filter(None, map(family_of, conflict.new)))
+    names = {*conflict.rivals, *conflict.new, *(name for anchor in conflict.new for name in optional_settings(anchor))}
+    for main in [family for family in families if base_of(family) == MAIN_FAMILY]:
+        families.add(beside(main, ADAPTER_FAMILY))
+        names.add(beside(main, ADAPTER_CONFIG_NAME))
+    weights = {name for name in conflict.old if family_of(name) in families}
+    names.update(weights, *(folder.indexes.get(name, ()) for name in weights))
 
-def _delete_steps(old: Obsolete, change: Change, names: list[str]) -> list[Step]:
-    """A save whose index hides the old files has succeeded even if they stay. But readers prefer a single file to an index."""
-    is_save_with_index = not change.is_copy and old.index_name in change.files
-    if not is_save_with_index:
-        return [Step("delete", names)]
-    required = [name for name in names if name == old.model or name in old.precious]
-    optional = [name for name in names if name not in required]
-    # A configuration that names its index hides the single file too.
-    is_bound = any(map(BOUND_INDEX.fullmatch, change.files))
-    may_stay = [old.model] if is_bound else []
-    return [Step("delete", required, related=may_stay), Step("discard", optional)]
+    def must_go(name: str) -> bool:
+        leads_readers = is_anchor(name) or is_marker(name) or bool(INDEX.fullmatch(name))
+        return leads_readers or change.files.get(name, "changed") == "changed"
+
+    doomed = filter(must_go, names & conflict.old)
+    return sorted(
+        doomed, key=lambda name: (not is_marker(name), base_of(name) != CONFIG_NAME, not is_anchor(name), not is_entry(name), name)
+    )

@@ -1,23 +1,30 @@
-"""The prefix or local folder that is published: what it holds, and the changes other than writing new files."""
+"""The prefix or local folder that is published, and what it holds."""
 
 import contextlib
-import dataclasses
 import itertools
 import os
-import posixpath
 import threading
+from collections import defaultdict
 from collections.abc import Collection, Iterable
-from typing import Any
 
 from .._client import Client
+from .._conditional import read_with_etag
 from .._engine import Engine
-from .._invalidation import exists, invalid_content
 from .._local_io import path_below, replacing
-from .._model_files import CONFIG_NAME, WEIGHTS_FIELD, bound_index, parse_config, shards_of
-from .._requests import Link, find_link
+from .._model_files import CONFIG_NAME, bound_index, parse_config, shards_of
+from .._presence import exists
+from .._requests import Link, find_link, is_replicated
 from .._threads import in_parallel
-from .._weight_names import BOUND_INDEX, INDEX, SINGLE_NAME, formats, index_name, whole_name
+from .._weight_names import BOUND_INDEX, INDEX, INDEX_NAME, SINGLE_NAME, formats, index_name, whole_name
 from .facts import Folder
+from .roles import OPTIONAL_SETTINGS, base_of, beside, family_of, prefix_of
+
+_SETTINGS = {*OPTIONAL_SETTINGS, *itertools.chain(*OPTIONAL_SETTINGS.values())}
+# How the names of all files begin that can conflict with new ones of another name.
+_STEMS = {"model", "pytorch_model", "adapter_model", "diffusion_pytorch_model", "consolidated", *_SETTINGS}
+# With more stems, one listing of the whole folder is likely to be cheaper.
+_MAX_STEMS = 64
+_THREADS = 16
 
 
 class Target:
@@ -27,6 +34,8 @@ class Target:
         self.client = client
         self.root = root
         self.is_bucket = root.startswith("s3://")
+        # Of the objects that `observe` has listed, and of the indexes as it has read them.
+        self.etags: dict[str, str] = {}
         self._links: dict[str, Link | None] = {}
         self._lock = threading.Lock()
 
@@ -38,79 +47,87 @@ class Target:
                 self._links[bucket] = find_link(engine, url)
             return self._links[bucket]
 
+    def uploads(self, present: Collection[str]) -> bool:
+        """Whether a link uploads it. If the link cannot be read, one of the files that are `present` shows that."""
+        if not self.is_bucket:
+            return False
+        engine = self.client._engine()
+        link = self.link_of(engine, self.root)
+        return is_replicated(engine, self.place(min(present))) if link is None else link.uploads
+
     def place(self, name: str) -> str:
         return f"{self.root.removesuffix('/')}/{name}" if self.is_bucket else path_below(self.root, name)
 
     def has(self, name: str) -> bool:
-        return self._is_taken(self.place(name))
+        return exists(self.client, self.place(name)) if self.is_bucket else os.path.lexists(self.place(name))
 
-    def _is_taken(self, place: str) -> bool:
-        return exists(self.client, place) if self.is_bucket else os.path.lexists(place)
+    def observe(self, new: Iterable[str], also: Collection[str] = ()) -> Folder:
+        """The folders of the new files. `also` are files that exist although no listing shows them, as at the remote of a link."""
+        by_prefix = defaultdict[str, set[str]](set)
+        for name in new:
+            by_prefix[prefix_of(name)].add(base_of(name))
+        found = in_parallel(lambda prefix: self._names_in(prefix, by_prefix[prefix]), sorted(by_prefix), _THREADS)
+        names = set(also).union(*(each for each, _ in found))
+        is_listed = all(is_listed for _, is_listed in found)
 
-    def names_with(self, start: str) -> set[str]:
-        """The files in one folder whose names begin with `start`."""
-        if self.is_bucket:
-            objects, _ = self.client.list_folder(self.place(start))
-            root_length = len(self.place(""))
-            return {info.url[root_length:] for info in objects}
+        bound = self._read_bound_indexes(names, is_listed)
+        names.update(() if is_listed else bound.values())
+        indexes = self._read_indexes(names)
+        unseen = sorted(set[str]().union(*indexes.values()) - names)
+        # An index may name files in other folders. Without the permission to list, they are taken to be there.
+        names.update(itertools.compress(unseen, in_parallel(self.has, unseen, _THREADS)) if is_listed else unseen)
+        return Folder(names, indexes, bound, is_listed=is_listed)
+
+    def _names_in(self, prefix: str, new: set[str]) -> tuple[set[str], bool]:
+        """Also whether they come from a listing."""
+        if not self.is_bucket:
+            return self._local_names(prefix), True
+        try:
+            return self._listed_names(prefix, new), True
+        except PermissionError:
+            wholes = {whole for name in new if family_of(name) for whole in formats(whole_name(name) or "") or [whole_name(name) or ""]}
+            usual = {*wholes, *map(index_name, wholes), SINGLE_NAME, INDEX_NAME, *_SETTINGS, *new}
+            names = sorted(prefix + base for base in usual)
+            return set(itertools.compress(names, in_parallel(self.version_of, names, _THREADS))), False
+
+    def _local_names(self, prefix: str) -> set[str]:
         # The copy into a folder that cannot be listed reports it.
-        with contextlib.suppress(OSError, ValueError):
-            # `start` may end with a slash, and `place` takes only the name of a file.
-            folder_path = os.path.dirname(self.place(start + "-"))
-            with os.scandir(folder_path) as entries:
-                names = [posixpath.join(posixpath.dirname(start), entry.name) for entry in entries if not entry.is_dir()]
-            return {name for name in names if name.startswith(start)}
+        with contextlib.suppress(OSError, ValueError), os.scandir(os.path.dirname(self.place(prefix + "-"))) as entries:
+            return {prefix + entry.name for entry in entries if not entry.is_dir()}
         return set()
 
-    def observe(self, models: Collection[str]) -> Folder:
-        """The files of these weights, in any form and format."""
-        wholes = {whole for model in models for whole in formats(model) or [model]}
-        main_folders = {posixpath.dirname(whole) for whole in wholes if posixpath.basename(whole) == SINGLE_NAME}
-        try:
-            folder = self._list(wholes, main_folders)
-        except PermissionError:
-            folder = self._probe(wholes, main_folders)
-        indexes = self._read_indexes(folder.names)
-        names = self._other_shards(indexes, folder.names).union(folder.names)
-        return folder._replace(names=names, indexes=indexes)
+    def _listed_names(self, prefix: str, new: set[str]) -> set[str]:
+        """A model can share its folder with a large dataset, so beyond one page only the names that matter are listed."""
+        pages = self.client._pages(self.place(prefix), has_folders=True)
+        first, *more = itertools.islice(pages, 2)
+        stems = _STEMS.union(base_of(whole_name(name) or name).partition(".")[0] or name for name in new)
+        if more and len(stems) <= _MAX_STEMS:
+            listed = in_parallel(lambda stem: self.client.list_folder(self.place(prefix + stem)), sorted(stems), _THREADS)
+        else:
+            listed = [first, *more, *pages]
+        etags = {info.url.removeprefix(self.place("")): info.etag for objects, _ in listed for info in objects}
+        self.etags.update(etags)
+        return set(etags)
 
-    def _list(self, wholes: set[str], main_folders: set[str]) -> Folder:
-        consolidated = [posixpath.join(folder, "consolidated") for folder in main_folders]
-        names = self._weights_like([*wholes, *consolidated])
-        with_bound_index = {posixpath.dirname(name) for name in names if BOUND_INDEX.fullmatch(posixpath.basename(name))}
-        return Folder(names, bound_configs=self._read_bound_configs(main_folders & with_bound_index))
-
-    def _probe(self, wholes: set[str], main_folders: set[str]) -> Folder:
-        """Without the permission to list, it asks for the names that readers would open."""
-        usual_names = [name for whole in wholes for name in (whole, index_name(whole))]
-        names = {name for name in usual_names if exists(self.client, self.place(name))}
-        configs = self._read_bound_configs(main_folders)
-        bound_indexes = {posixpath.join(posixpath.dirname(name), config[WEIGHTS_FIELD]) for name, config in configs.items()}
-        return Folder(names | bound_indexes, bound_configs=configs, is_listed=False)
-
-    def _weights_like(self, names: Iterable[str]) -> set[str]:
-        """Listing only their stems skips the checkpoints and datasets that may lie in the same folders."""
-        stems = sorted(set(map(_stem, names)))
-        listings = in_parallel(self.names_with, stems)
-        return {name for listing in listings for name in listing if whole_name(name)}
-
-    def _read_bound_configs(self, folders: set[str]) -> dict[str, dict[str, Any]]:
-        names = [posixpath.join(folder, CONFIG_NAME) for folder in folders]
-        configs = {name: parse_config(self.read(name)) for name in names}
-        return {name: config for name, config in configs.items() if bound_index(config)}
+    def _read_bound_indexes(self, names: set[str], is_listed: bool) -> dict[str, str]:
+        with_copy = {beside(name, CONFIG_NAME) for name in names if BOUND_INDEX.fullmatch(base_of(name))}
+        configs = [name for name in names if base_of(name) == CONFIG_NAME and (name in with_copy or not is_listed)]
+        named = {name: bound_index(parse_config(self.read(name))) for name in configs}
+        return {name: beside(name, match[0]) for name, match in named.items() if match}
 
     def _read_indexes(self, names: Iterable[str]) -> dict[str, set[str]]:
-        indexes = sorted(filter(INDEX.fullmatch, names))
-        texts = in_parallel(self.read, indexes)
-        return {index: shards_of(index, text) for index, text in zip(indexes, texts, strict=True) if text is not None}
+        def read(index: str) -> bytes | None:
+            if not self.is_bucket:
+                return self.read(index)
+            self.etags.pop(index, None)
+            with contextlib.suppress(OSError):
+                text, self.etags[index] = read_with_etag(self.client, self.place(index))
+                return text
+            return None
 
-    def _other_shards(self, indexes: dict[str, set[str]], known: Collection[str]) -> set[str]:
-        """An index may name files with any stem. Without the permission to list, they are taken to be there."""
-        named = {shard for shards in indexes.values() for shard in shards if whole_name(shard)}
-        others = named.difference(known)
-        with contextlib.suppress(PermissionError):
-            return others & self._weights_like(others)
-        return others
+        indexes = sorted(filter(INDEX.fullmatch, names))
+        texts = in_parallel(read, indexes, _THREADS)
+        return {index: shards_of(index, text) for index, text in zip(indexes, texts, strict=True) if text is not None}
 
     def version_of(self, name: str) -> object:
         """A value that changes when the file is replaced. None if there is no file, or it cannot be examined."""
@@ -137,42 +154,10 @@ class Target:
             with replacing(self.place(name)) as write:
                 write(data)
 
-    def set_aside(self, name: str) -> str | None:
-        """Returns a name that no reader loads and no file had, or None if there is nothing to keep. An object is only copied there."""
-        return self._copy_object_aside(name) if self.is_bucket else self._rename_file_aside(name)
-
-    def _copy_object_aside(self, name: str) -> str | None:
-        from .._server_copy import copy_on_server
-
-        place = self.place(name)
-        info = dataclasses.replace(self.client.stat(place), version_id=None)
-        if self._is_invalidated(name, info.size):
-            return None
-        aside = self._free_place_beside(place)
-        copy_on_server(self.client._engine(), info, aside, {"x-amz-tagging-directive": "REPLACE"}, int, asks_for_crc=True)
-        return aside
-
-    def _rename_file_aside(self, name: str) -> str | None:
-        place = self.place(name)
-        if self._is_invalidated(name, os.lstat(place).st_size):
-            return None
-        aside = self._free_place_beside(place)
-        os.rename(place, aside)
-        return aside
-
-    def _is_invalidated(self, name: str, size: int) -> bool:
-        invalid = invalid_content(name)
-        return size == len(invalid) and self.read(name) == invalid
-
-    def _free_place_beside(self, place: str) -> str:
-        aside = f"{place}.superseded"
-        numbers = itertools.count(2)
-        while self._is_taken(aside):
-            aside = f"{place}.{next(numbers)}.superseded"
-        return aside
-
-
-def _stem(name: str) -> str:
-    """How the names of all forms of these weights begin, in one format."""
-    base = posixpath.basename(whole_name(name) or name)
-    return posixpath.join(posixpath.dirname(name), base.partition(".")[0])
+    def delete(self, name: str) -> None:
+        # Another writer to the same folder may have been faster.
+        with contextlib.suppress(FileNotFoundError):
+            if self.is_bucket:
+                self.client.delete(self.place(name))
+            else:
+                os.unlink(self.place(name))

@@ -4,7 +4,8 @@ from ._checkpoint_reader import StorageReader
 from ._checkpoint_writer import BackgroundStager, StorageWriter, delete_checkpoint, delete_incomplete
 from ._datasets import IterableDataset, MapDataset, Sample
 from ._header import SafetensorsError
-from ._load import iter_tensors, load_file, load_model, read_metadata
+from ._iterate import iter_tensors
+from ._load import load_file, load_model, read_metadata
 from ._save import save_file, save_model
 from ._slices import Chunk
 from ._sources import write_index

@@ -15,9 +15,27 @@ import torch
 import torch.distributed as dist
 
 from .._errors import failed
+from ._header import SafetensorsError
 from ._tensors import CPU
 
 T = TypeVar("T")
+
+
+# Without the permission to list, S3 reports a missing key as denied.
+_CODES_OF_CHANGES = ("NoSuchKey", "NoSuchVersion", "PreconditionFailed", "AccessDenied", "ModelChanged")
+_VERDICT = "_is_shared_change"
+
+
+def may_be_change(error: BaseException | None) -> bool:
+    """Whether a save that overlaps a load can cause this error. Libraries raise their own errors from ours."""
+    if error is None:
+        return False
+    return isinstance(error, SafetensorsError) or getattr(error, "code", None) in _CODES_OF_CHANGES or may_be_change(error.__cause__)
+
+
+def is_shared_change(error: BaseException) -> bool:
+    """Whether `may_be_change` holds for each rank that has failed. All ranks get the same answer, so they can start again together."""
+    return bool(vars(error).get(_VERDICT))
 
 
 def digest_of(value: object) -> int:
@@ -55,7 +73,7 @@ class Ranks:
         dist.all_gather_object(values, value, self._group)
         return values
 
-    def check(self, what: str, values: Sequence[str] = (), problem: str | None = None) -> None:
+    def check(self, what: str, values: Sequence[str] = (), problem: str | None = None, is_change: bool = False) -> None:
         """Raises if another rank has failed, or has other values."""
         described = [what, *values]
         digest = digest_of(described)
@@ -65,21 +83,25 @@ class Ranks:
             has_failed, highest, negated_lowest = flags.tolist()
             if not has_failed and highest == -negated_lowest:
                 return
-            problems, digests = zip(*self._gather((problem, digest)), strict=True)
+            problems, digests, are_changes = zip(*self._gather((problem, digest, problem is None or is_change)), strict=True)
             if has_failed:
                 rank = next(rank for rank, each in enumerate(problems) if each is not None)
-                raise failed(f"rank {rank} of the group {problems[rank]}", "RankFailed")
+                error = failed(f"rank {rank} of the group {problems[rank]}", "RankFailed")
+                vars(error)[_VERDICT] = all(are_changes)
+                raise error
             rank = next(rank for rank, each in enumerate(digests) if each != digests[0])
             found = self._gather(described if self.rank in (0, rank) else None)
             pairs = itertools.zip_longest(found[0], found[rank], fillvalue="nothing")
             first, other = next(pair for pair in pairs if pair[0] != pair[1])
             raise ValueError(f"the ranks differ in {what}: rank {rank} of the group has {other}, expected {first} as on rank 0")
 
-    def report(self, problem: str) -> None:
+    def report(self, problem: str, error: BaseException) -> None:
         if not self._is_over and self._pid == os.getpid() and dist.is_initialized():
-            # The caller raises its own error.
-            with contextlib.suppress(Exception):
-                self.check("a failure", problem=problem)
+            try:
+                self.check("a failure", problem=problem, is_change=may_be_change(error))
+            except Exception as shared:
+                # The caller raises its own error.
+                vars(error)[_VERDICT] = is_shared_change(shared)
 
     def of_first(self, function: Callable[[], T]) -> T:
         """Calls it on the first rank. An error about the objects is raised on all, so that their callers handle it alike."""
@@ -127,10 +149,10 @@ def joined(group: "dist.ProcessGroup | None") -> Iterator[Ranks | None]:
     ranks = Ranks(group)
     try:
         yield ranks
-    except GeneratorExit:
-        ranks.report("has stopped iterating")
+    except GeneratorExit as error:
+        ranks.report("has stopped iterating", error)
         raise
     except Exception as error:
-        ranks.report(f"failed with {type(error).__name__}: {error}")
+        ranks.report(f"failed with {type(error).__name__}: {error}", error)
         raise
     ranks.check("the end of the load")

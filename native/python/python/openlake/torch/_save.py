@@ -12,7 +12,7 @@ from ._header import METADATA_KEY, check_dtype, serialize
 from ._pretrained import derived_patterns, renamed_weights
 from ._process import client_or_default, progress_bar, warn, warn_if_cache
 from ._shards import INDEX_SUFFIX, check_url
-from ._store import store_files
+from ._store import SaveOptions, store_files
 from ._tensors import batches, check_memory, is_plain, shared_groups
 from ._transfer import size_of, write_object
 
@@ -40,7 +40,12 @@ def _check(tensors: Mapping[str, torch.Tensor], metadata: Mapping[str, str] | No
 
 
 def _write(
-    tensors: Mapping[str, torch.Tensor], url: str, metadata: Mapping[str, str] | None, shard_bytes: int, client: Client, progress: bool
+    tensors: Mapping[str, torch.Tensor],
+    url: str,
+    metadata: Mapping[str, str] | None,
+    shard_bytes: int,
+    client: Client,
+    options: SaveOptions,
 ) -> None:
     check_url(url)
     if url.endswith(INDEX_SUFFIX):
@@ -61,9 +66,9 @@ def _write(
         weight_map = {name: each for each, shard in names.items() for name in shard}
         files[INDEX_NAME] = [encode_index(weight_map, sum(map(size_of, tensors.values())), save_id)]
     if file in ("", SINGLE_NAME):
-        store_files(client, prefix + "/", files, progress, save_id)
+        store_files(client, prefix + "/", files, save_id, options._replace(may_change_form=not file))
         return
-    with progress_bar("Saving", url, sum(map(size_of, files[file])), progress) as advance:
+    with progress_bar("Saving", url, sum(map(size_of, files[file])), options.has_progress) as advance:
         written = write_object(client, url, files[file], advance)
     warn_if_cache(client, url, written)
 
@@ -74,6 +79,7 @@ def save_file(
     metadata: Mapping[str, str] | None = None,
     *,
     max_shard_bytes: int = _SHARD_BYTES,
+    replace: bool = False,
     client: Client | None = None,
     progress: bool = True,
 ) -> None:
@@ -84,13 +90,14 @@ def save_file(
         url: A file, or a prefix that ends in `/` for shards and a `model.safetensors.index.json`.
         metadata: Strings to store in the header of each file.
         max_shard_bytes: With a prefix, the tensor bytes in one shard. A larger tensor gets its own shard.
+        replace: Whether to delete the folder's model first if one write cannot replace it. A failed save then leaves no model.
         client: By default, a client that is configured by the environment.
         progress: Whether to show a progress bar if standard error is a terminal.
 
     Raises:
         ValueError: A tensor is sparse or not contiguous, or the format lacks its dtype.
         RuntimeError: Tensors share memory, which the format cannot express.
-        FileExistsError: The folder has `consolidated*.safetensors`, which vLLM would load instead.
+        FileExistsError: The folder has a model that one write cannot replace. Nothing was written.
     """
     _check(tensors, metadata)
     if shared := shared_groups(tensors):
@@ -98,7 +105,7 @@ def save_file(
     for name, tensor in tensors.items():
         if not tensor.is_contiguous():
             raise ValueError(f"{name!r} has the strides {list(tensor.stride())}: expected a contiguous tensor. Call .contiguous()")
-    _write(tensors, url, metadata, max_shard_bytes, client_or_default(client), progress)
+    _write(tensors, url, metadata, max_shard_bytes, client_or_default(client), SaveOptions(progress, replace))
 
 
 def save_model(
@@ -107,6 +114,7 @@ def save_model(
     metadata: Mapping[str, str] | None = None,
     *,
     max_shard_bytes: int = _SHARD_BYTES,
+    replace: bool = False,
     client: Client | None = None,
     progress: bool = True,
 ) -> None:
@@ -117,13 +125,14 @@ def save_model(
         url: A file, or a prefix that ends in `/` for shards and a `model.safetensors.index.json`.
         metadata: Strings to store in the header of each file.
         max_shard_bytes: With a prefix, the tensor bytes in one shard. A larger tensor gets its own shard.
+        replace: Whether to delete the folder's model first if one write cannot replace it. A failed save then leaves no model.
         client: By default, a client that is configured by the environment.
         progress: Whether to show a progress bar if standard error is a terminal.
 
     Raises:
         ValueError: A tensor is sparse, or the format lacks its dtype.
         RuntimeError: Tensors share memory, and none contains the others.
-        FileExistsError: The folder has `consolidated*.safetensors`, which vLLM would load instead.
+        FileExistsError: The folder has a model that one write cannot replace. Nothing was written.
     """
     tensors = dict(model.state_dict())
     _check(tensors, metadata)
@@ -142,4 +151,6 @@ def save_model(
     if isinstance(url, str) and url.endswith("/" + SINGLE_NAME):
         # Version 4 of transformers refuses metadata without it.
         metadata = {"format": "pt", **(metadata or {})}
-    _write(distinct, url, {**aliases, **(metadata or {})} or None, max_shard_bytes, client_or_default(client), progress)
+    _write(
+        distinct, url, {**aliases, **(metadata or {})} or None, max_shard_bytes, client_or_default(client), SaveOptions(progress, replace)
+    )

@@ -7,9 +7,9 @@ from typing import TypeVar
 
 from .. import Client
 from .._errors import not_found
-from .._invalidation import is_invalidated
+from .._invalidated_files import is_invalidated
 from .._threads import in_parallel
-from .._weight_names import CONSOLIDATED, INDEX_NAME, SAVE_ID_KEY, SHARD, SINGLE_NAME, UNFINISHED_NAME, index_name, whole_name
+from .._weight_names import CONSOLIDATED, INDEX_NAME, SAVE_ID_KEY, SHARD, SINGLE_NAME, UNFINISHED_NAME, index_name, usual_name, whole_name
 from ._header import MAX_JSON_BYTES, Header, SafetensorsError, invalid, parse_json, read_header
 from ._process import error_code, warn
 
@@ -64,30 +64,47 @@ def _names_in(client: Client, prefix: str) -> list[str]:
     return [name for entry in client.list(prefix) if "/" not in (name := entry.url[len(prefix) :])]
 
 
-def _choose(client: Client, single: str, index: _Index) -> _Index | list[str]:
+def _choose(client: Client, single: str, index_url: str, index: _Index) -> _Index | list[str]:
     """For a folder with both forms of a model. transformers loads the single file, and vLLM the index."""
     first = if_visible(lambda: read_header(client, min(index.files.values()))) if index.files else None
-    # Release 0.2.0 left the file that its save superseded.
-    is_superseded = index.save_id is None and first is not None and SAVE_ID_KEY in first.metadata
-    chosen = single + INDEX_SUFFIX if is_superseded else single
-    warn(f"loading {chosen}, but transformers loads {SINGLE_NAME} and vLLM the files of {INDEX_NAME}: delete the outdated one")
-    return index if is_superseded else [single]
+    if first is None:
+        # transformers deletes the shards that a single file replaces, but not their index.
+        warn(f"loading {single}, but vLLM fails on {index_url}, whose shards are gone: delete that index")
+        return [single]
+    if index.save_id is None and SAVE_ID_KEY in first.metadata:
+        # Release 0.2.0 left the file that its save replaced.
+        warn(f"loading {index_url}, but other programs may load the older {single}: delete that file")
+        return index
+    raise SafetensorsError(f"{single} and {index_url} may be two models, and readers differ in which they load: delete the outdated one")
+
+
+def _resolve_index(client: Client, single: str) -> _Index | list[str] | None:
+    """None if these weights have no index."""
+    url = index_name(single)
+    try:
+        index = if_visible(lambda: _read_index(client, url))
+    except SafetensorsError:
+        # The remote of a link that ignores deletes keeps the index that an earlier release has replaced with a single file.
+        if is_invalidated(client, client.stat(url)) and if_visible(lambda: client.stat(single)) is not None:
+            return [single]
+        raise
+    if index is None:
+        return None
+    other = None if single in index.files.values() else if_visible(lambda: client.stat(single))
+    return index if other is None or is_invalidated(client, other) else _choose(client, single, url, index)
+
+
+def is_single_file_current(client: Client, single: str) -> bool:
+    """For weights that also have an index. Raises if neither is known to be the outdated one."""
+    found = _resolve_index(client, single)
+    return not isinstance(found, _Index) or single in found.files.values()
 
 
 def _resolve_prefix(client: Client, prefix: str) -> _Index | list[str]:
     """What transformers loads, which needs no permission to list. Otherwise another index, or the files directly below the prefix."""
     single = prefix + SINGLE_NAME
-    try:
-        index = if_visible(lambda: _read_index(client, prefix + INDEX_NAME))
-    except SafetensorsError:
-        # The remote of a link that ignores deletes keeps the index that a single file has superseded.
-        if is_invalidated(client, client.stat(prefix + INDEX_NAME)) and if_visible(lambda: client.stat(single)) is not None:
-            return [single]
-        raise
-    if index is not None:
-        other = None if single in index.files.values() else if_visible(lambda: client.stat(single))
-        # The remote of a link that ignores deletes keeps the file that shards have superseded.
-        return index if other is None or is_invalidated(client, other) else _choose(client, single, index)
+    if (indexed := _resolve_index(client, single)) is not None:
+        return indexed
     has_single = if_visible(lambda: client.stat(single)) is not None
     names = (if_visible(lambda: _names_in(client, prefix)) or []) if has_single else _names_in(client, prefix)
     names = [name for name in names if name.endswith((".safetensors", ".safetensors" + INDEX_SUFFIX))]
@@ -112,10 +129,10 @@ def _resolve_prefix(client: Client, prefix: str) -> _Index | list[str]:
 
 
 def _renamed_shard(client: Client, url: str) -> list[str] | None:
-    """A save that replaces a model puts its ID into the usual name of a shard."""
+    """A save that replaces a model puts an ID into the usual name of a shard."""
     index = if_visible(lambda: _read_index(client, index_name(whole_name(url) or url)))
     files = set(index.files.values()) if index else ()
-    return [file for file in files if SHARD.sub(r"\g<stem>\g<numbers>\g<format>", file) == url and file != url] or None
+    return [file for file in files if usual_name(file) == url and file != url] or None
 
 
 def _resolve(client: Client, url: str, use: Callable[[_Index | list[str]], T]) -> T:

@@ -3,59 +3,109 @@
 import contextlib
 import functools
 import hashlib
-import itertools
 from collections.abc import Iterator, Mapping, Sequence
+from typing import NamedTuple
 
-from .. import Client, ObjectInfo, _native
-from .._invalidation import exists
-from .._local_files import stat_with_checksum
-from .._publish.executor import Executor
+from .. import Client, ObjectInfo
+from .._conditional import swap
+from .._errors import failed
+from .._model_files import shards_of
+from .._publish.conflicts import find_conflicts
+from .._publish.equivalence import are_equivalent
 from .._publish.facts import Change, Folder, Remote, State
-from .._publish.layout import Parts, lay_out, new_save_id, rename_in_index, with_id
-from .._publish.plan import plan_publish
+from .._publish.layout import Files, Parts, in_stored_form, lay_out, new_save_id, rename_in_index, with_id
+from .._publish.plan import Plan, Request, plan_publish
 from .._publish.remote import observe_remote
-from .._publish.steps import Step
+from .._publish.roles import is_entry
 from .._publish.target import Target
-from .._put_mode import putting
 from .._threads import in_parallel
-from .._weight_names import CONSOLIDATED, INDEX, INDEX_NAME, SHARD, SINGLE_NAME, whole_name
+from .._weight_names import (
+    INDEX,
+    INDEX_NAME,
+    SAVE_ID_KEY,
+    SHARD,
+    SINGLE_NAME,
+    complete_shards,
+    has_save_id,
+    index_name,
+    is_model_file,
+    whole_name,
+)
 from .._write_quorum import require_writable
 from ._checkpoint_format import Leftover
+from ._header import SafetensorsError, read_header
 from ._late_requests import commit_once, delete_once
 from ._outages import delete_available, write_under_any_name
-from ._process import Progress, progress_bar, warn, warn_if_cache
-from ._shards import if_visible
+from ._process import Progress, error_code, progress_bar, warn, warn_if_cache
 from ._transfer import size_of, write_object
 
-# One page of a listing.
-_MAX_LISTED = 1000
-# One request stores up to this size.
-_PART_BYTES = 12 << 20
+# In each round, one of the simultaneous saves to a folder succeeds.
+_MAX_ROUNDS = 16
 
 
-def _compare(client: Client, url: str, parts: Parts) -> State:
-    """Tensors are not compared."""
-    if not exists(client, url):
+class SaveOptions(NamedTuple):
+    has_progress: bool
+    # Whether a model that one write cannot replace is deleted first.
+    replace: bool
+    # False if the user has named the file.
+    may_change_form: bool = True
+
+
+class _Overtaken(Exception):
+    """Another save has replaced the index since this one read it, and may have deleted this one's shards."""
+
+
+def _compare(target: Target, folder: Folder, remote: Remote, name: str, parts: Parts) -> State:
+    """Tensors are not compared, nor are files that no reader of a model opens."""
+    if name not in folder.names:
         return "added"
-    with contextlib.suppress(OSError):
-        if len(parts) == 1 and _has_content(client, url, parts[0]):
-            return "same"
-    return "changed"
+    if len(parts) > 1 or INDEX.fullmatch(name) or not is_model_file(name):
+        return "changed"
+    if target.etags.get(name) == hashlib.md5(parts[0], usedforsecurity=False).hexdigest():
+        return "same"
+    try:
+        # A large file that differs in size is not worth reading.
+        if not name.endswith(".json") and target.client.stat(target.place(name)).size != len(parts[0]):
+            return "changed"
+        stored = target.client.get(target.place(name))
+    except FileNotFoundError:
+        return "changed" if name in remote.names else "added"
+    except PermissionError:
+        return "changed"
+    if stored == parts[0]:
+        return "same"
+    return "equivalent" if name.endswith(".json") and are_equivalent(name, stored, parts[0]) else "changed"
 
 
-def _has_content(client: Client, url: str, data: bytes) -> bool:
-    info, crc64 = stat_with_checksum(client._engine(), url)
-    if info.size != len(data):
+def _observe(target: Target, saved: Mapping[str, Parts]) -> tuple[Folder, Remote]:
+    folder = target.observe(saved)
+    wholes = [whole_name(name) or name for name in saved if is_entry(name)]
+    wanted = {*filter(is_model_file, saved), *wholes, *map(index_name, wholes)}
+    # A folder that has weights shows what its remote has.
+    has_weights = any(map(is_entry, folder.names))
+    remote = observe_remote(target, [] if has_weights else sorted(name for name in wanted - {*folder.names} if not SHARD.fullmatch(name)))
+    if remote.names:
+        folder = target.observe(saved, also=remote.names)
+    return folder._replace(unfinished=_unfinished_shards(target, folder)), remote
+
+
+def _unfinished_shards(target: Target, folder: Folder) -> set[str]:
+    """All shards of a save can be there without its index. Those of other programs are a model even so."""
+    indexed = set(map(whole_name, filter(INDEX.fullmatch, folder.names)))
+    shards = sorted(complete_shards([name for name in folder.names if whole_name(name) not in indexed]))
+
+    def is_of_save(name: str) -> bool:
+        with contextlib.suppress(SafetensorsError, FileNotFoundError, PermissionError):
+            return has_save_id(name) or SAVE_ID_KEY in read_header(target.client, target.place(name)).metadata
         return False
-    if crc64 is None:
-        return hashlib.md5(data, usedforsecurity=False).hexdigest() == info.etag
-    return _native.crc64(data, 0) == crc64
+
+    return {name for name, is_ours in zip(shards, in_parallel(is_of_save, shards), strict=True) if is_ours}
 
 
-def _movable_shards(change: Change) -> set[str]:
-    """New shards that readers find only through an index. They can take another name, and so another erasure set."""
-    shards = filter(SHARD.fullmatch, change.indexed_shards())
-    return {name for name in shards if change.files.get(name) == "added"}
+def _change_of(target: Target, folder: Folder, remote: Remote, files: Files) -> Change:
+    states = in_parallel(lambda name: _compare(target, folder, remote, name, files[name]), list(files))
+    indexes = {name: shards_of(name, files[name][0]) for name in filter(INDEX.fullmatch, files)}
+    return Change(dict(zip(files, states, strict=True)), indexes)
 
 
 def _names_for(shard: str) -> Iterator[str]:
@@ -65,172 +115,145 @@ def _names_for(shard: str) -> Iterator[str]:
         yield with_id(shard, new_save_id())
 
 
-def _total_bytes(parts: Parts) -> int:
-    return sum(map(size_of, parts))
-
-
-class _Save(Executor):
-    def __init__(self, target: Target, files: Mapping[str, Parts], change: Change, save_id: str) -> None:
-        super().__init__(target)
-        self._client = target.client
-        self._prefix = target.root
-        self._files = files
-        self._save_id = save_id
-        self._movable = _movable_shards(change)
-        # By planned name: the name under which a shard was stored instead.
-        self._moved: dict[str, str] = {}
-        self._guards: list[str] = []
+class _Save:
+    def __init__(self, target: Target, files: Files, change: Change, conditions: Mapping[str, str | None]) -> None:
+        """`conditions`: the ETag that each index must still have, or None if it must not exist."""
+        self._client, self._prefix = target.client, target.root
+        self._files, self._conditions = files, conditions
+        # Readers find these only through an index. They can take another name, and so another erasure set.
+        self._movable = {name for shards in change.indexes.values() for name in shards if SHARD.fullmatch(name) and name in files}
+        # By planned name: the name under which a shard was stored.
+        self._stored: dict[str, str] = {}
+        self._has_committed = False
         self._advance: Progress | None = None
 
-    def store(self, steps: list[Step], has_progress: bool) -> ObjectInfo:
+    def run(self, plan: Plan, has_progress: bool) -> ObjectInfo:
         """Returns the object that was written last."""
-        self._guards = [name for step in steps if step.action == "guard" for name in step.names]
-        total_bytes = sum(map(_total_bytes, self._files.values()))
-        with progress_bar("Saving", self._prefix, total_bytes, has_progress) as advance:
-            self._advance = advance
-            self.run(steps)
+        if plan.deleted_first:
+            self._require_fixed_names_writable(plan.deleted_first)
+        for name in plan.deleted_first:
+            delete_once(self._client, self._prefix + name)
+        total_bytes = sum(size_of(part) for parts in self._files.values() for part in parts)
+        with progress_bar("Saving", self._prefix, total_bytes, has_progress) as self._advance:
+            for names in plan.writes:
+                self._write_shards([name for name in names if name in self._movable])
+                for name in names:
+                    if name not in self._movable:
+                        self._written = self._write_fixed(name)
+        self._discard(plan.deleted_last)
         return self._written
 
-    def write(self, names: Sequence[str]) -> None:
-        movable = [name for name in names if name in self._movable]
-        fixed = [name for name in names if name not in self._movable]
-        self._write_shards(movable)
-        for name in fixed:
-            self._written = self._write_fixed(name)
-
     def _write_fixed(self, name: str) -> ObjectInfo:
+        url, parts = self._prefix + name, self._files[name]
+        if not INDEX.fullmatch(name):
+            return write_object(self._client, url, parts, self._advance)
+        # An index must name the shards as they were stored.
+        is_moved = any(planned != stored for planned, stored in self._stored.items())
+        text = rename_in_index(name, parts[0], self._stored) if is_moved else parts[0]
+        written = self._write_index(name, text)
+        self._has_committed = True
+        if self._advance is not None:
+            self._advance(len(parts[0]))
+        return written
+
+    def _write_index(self, name: str, text: bytes) -> ObjectInfo:
         url = self._prefix + name
-        parts = self._parts_of(name)
-        self.begin(name)
-        if name in self.gates and _total_bytes(parts) > _PART_BYTES:
-
-            def close_gate() -> None:
-                # Its own writes have no hook.
-                with putting("replace"):
-                    self.before_commit(name)
-
-            with putting("replace", close_gate):
-                return write_object(self._client, url, parts, self._advance)
-        self.before_commit(name)
-        write = functools.partial(write_object, self._client, url, parts, self._advance)
-        return commit_once(write) if INDEX.fullmatch(name) else write()
-
-    def _parts_of(self, name: str) -> Parts:
-        """An index must name the shards as they were stored."""
-        parts = self._files[name]
-        if self._moved and INDEX.fullmatch(name):
-            return [rename_in_index(name, parts[0], self._moved, self._save_id)]
-        return parts
+        if name in self._conditions:
+            try:
+                if written := swap(self._client, url, self._conditions[name], text):
+                    return written
+            except OSError as error:
+                # Some stores have no conditional writes.
+                if error_code(error) != "NotImplemented":
+                    raise
+            else:
+                # The other save may have used the usual names too.
+                self._roll_back([] if self._has_committed else [Leftover(each) for each in self._stored.values() if has_save_id(each)])
+                raise _Overtaken
+        return commit_once(functools.partial(self._client.put_from, url, text))
 
     def _write_shards(self, names: list[str]) -> None:
         """No reader sees them yet, so a failure leaves the previous model as it was."""
-        stored: list[Leftover] = []
         failed_uploads: list[Leftover] = []
         try:
             for name in names:
-                stored_name = self._write_shard(name, failed_uploads)
-                stored.append(Leftover(stored_name))
+                next_name = _names_for(name).__next__
+                self._written = write_under_any_name(
+                    self._client, self._prefix, next_name, self._files[name], self._advance, failed_uploads
+                )
+                self._stored[name] = self._written.url.removeprefix(self._prefix)
             if failed_uploads:
                 self._require_fixed_names_writable()
         except Exception:
-            with contextlib.suppress(OSError):
-                self._roll_back(stored + failed_uploads)
+            self._roll_back([*map(Leftover, self._stored.values()), *failed_uploads])
             raise
-        # The next save deletes those that stay.
-        with contextlib.suppress(OSError):
-            delete_available(self._client, self._prefix, failed_uploads)
-
-    def _write_shard(self, name: str, failed_uploads: list[Leftover]) -> str:
-        """Returns the name under which it is stored."""
-        self.before_commit(name)
-        next_name = _names_for(name).__next__
-        self._written = write_under_any_name(self._client, self._prefix, next_name, self._files[name], self._advance, failed_uploads)
-        stored_name = self._written.url.removeprefix(self._prefix)
-        if stored_name != name:
-            self._moved[name] = stored_name
-        return stored_name
-
-    def _require_fixed_names_writable(self) -> None:
-        urls = [self._prefix + name for name in self._files if name not in self._movable]
-        require_writable(self._client, urls)
+        self._roll_back(failed_uploads)
 
     def _roll_back(self, shards: list[Leftover]) -> None:
-        remaining = delete_available(self._client, self._prefix, shards)
-        # An upload that has failed may yet take effect, so the guards stay as long as one does.
-        if remaining:
-            return
-        for name in self._guards:
-            self.delete(name)
-
-    def delete(self, name: str) -> None:
-        delete_once(self._client, self._prefix + name)
-
-    def discard(self, names: Sequence[str]) -> None:
-        for position, name in enumerate(names):
-            try:
-                self.delete(name)
-            except OSError as error:
-                self._delete_available_shards(names[position + 1 :])
-                problem = f"the older {self._prefix}{name} cannot be deleted, and readers that ignore the index load it too"
-                self.warnings.append(f"the model is saved, but {problem}: {error}")
-                return
-
-    def _delete_available_shards(self, names: Sequence[str]) -> None:
-        """Otherwise each save during an outage would leave another model."""
-        shards = [Leftover(name) for name in names if SHARD.fullmatch(name)]
+        # The next save deletes those that stay.
         with contextlib.suppress(OSError):
             delete_available(self._client, self._prefix, shards)
 
+    def _require_fixed_names_writable(self, deleted: Sequence[str] = ()) -> None:
+        fixed = [name for name in (*self._files, *deleted) if name not in self._movable]
+        require_writable(self._client, [self._prefix + name for name in fixed])
 
-def _warn_of_other_weights(client: Client, prefix: str, folder: Folder, has_index: bool) -> None:
+    def _discard(self, names: Sequence[str]) -> None:
+        """The new index hides these, so the save has succeeded even if they stay."""
+        for position, name in enumerate(names):
+            try:
+                delete_once(self._client, self._prefix + name)
+            except OSError as error:
+                # Otherwise each save during an outage would leave another model.
+                self._roll_back(list(map(Leftover, names[position + 1 :])))
+                problem = f"the older {self._prefix}{name} cannot be deleted, and readers that ignore the index load it too"
+                warn(f"the model is saved, but {problem}: {error}")
+                return
+
+
+def _conditions(target: Target, folder: Folder, remote: Remote, plan: Plan) -> dict[str, str | None]:
+    """There is none for an index that cannot be read, nor while a conditional write would wait for a remote that is down."""
+    conditions: dict[str, str | None] = {}
+    for index in filter(INDEX.fullmatch, plan.states):
+        if plan.states[index] == "added" and folder.is_listed and not remote.is_down:
+            conditions[index] = None
+        elif plan.states[index] != "added" and index in folder.indexes:
+            conditions[index] = target.etags[index]
+    return conditions
+
+
+def _warn_of_other_weights(prefix: str, folder: Folder, files: Files, plan: Plan) -> None:
     if not folder.is_listed:
         warn(f"cannot check {prefix} for older weights, which transformers and vLLM may load instead: s3:ListBucket is denied")
-    elif not has_index:
-        listed = if_visible(lambda: list(itertools.islice(client.list(prefix), _MAX_LISTED))) or []
-        names = [entry.url[len(prefix) :] for entry in listed]
-        if others := [name for name in names if name.endswith(".safetensors") and "/" not in name and name != SINGLE_NAME]:
+    elif INDEX_NAME not in files and INDEX_NAME not in folder.names:
+        staying = set(folder.names).difference(plan.deleted_first, files)
+        if others := sorted(name for name in staying if name.endswith(".safetensors") and "/" not in name):
             warn(f"{prefix} has no index, so vLLM loads {', '.join(others)} together with {SINGLE_NAME}")
 
 
-def _refuse_preferred_layout(prefix: str, folder: Folder, saved: Mapping[str, Parts]) -> None:
-    preferred = sorted(name for name in folder.names if CONSOLIDATED.fullmatch(name) and name not in saved)
-    if preferred:
-        raise FileExistsError(f"{prefix} has {', '.join(preferred)}, which vLLM would load instead: delete it, or save to another prefix")
+def _save_once(target: Target, saved: Files, save_id: str, options: SaveOptions) -> ObjectInfo:
+    folder, remote = _observe(target, saved)
+    may_hold_save = remote.may_hold_save or not folder.is_listed
+    files = lay_out(in_stored_form(saved, folder) if options.may_change_form else saved, folder, may_hold_save, save_id)
+    change = _change_of(target, folder, remote, files)
+    if find_conflicts(folder, change, is_exact=options.replace):
+        # The old form is of no use then.
+        files = lay_out(saved, folder, may_hold_save, save_id)
+        change = _change_of(target, folder, remote, files)
+    request = Request(target.root, options.replace, "replace=True", functools.partial(target.uploads, folder.names))
+    plan = plan_publish(folder, change, request)
+    written = _Save(target, files, change, _conditions(target, folder, remote, plan)).run(plan, options.has_progress)
+    if SINGLE_NAME in files or INDEX_NAME in files:
+        _warn_of_other_weights(target.root, folder, files, plan)
+    return written
 
 
-def _compare_all(client: Client, prefix: str, saved: Mapping[str, Parts]) -> dict[str, State]:
-    """Without the shards, whose names are not chosen yet."""
-    names = [name for name in saved if not SHARD.fullmatch(name)]
-    states = in_parallel(lambda name: _compare(client, prefix + name, saved[name]), names)
-    return dict(zip(names, states, strict=True))
-
-
-def _observe_link(target: Target, folder: Folder, saved: Mapping[str, Parts], states: Mapping[str, State]) -> Remote:
-    # Beside other weights, shards get the save's ID, so no remote has their names.
-    state_of_shards = "changed" if folder.names else "added"
-    added = [name for name in saved if states.get(name, state_of_shards) == "added"]
-    present = [name for name, state in states.items() if state != "added"]
-    return observe_remote(target, [*present, *sorted(folder.names)], added)
-
-
-def store_files(client: Client, prefix: str, saved: Mapping[str, Parts], has_progress: bool, save_id: str = "") -> None:
-    """Replaces a model, an adapter, a tokenizer or a pipeline. Its shards have their usual names, and `save_id` in their metadata."""
-    target = Target(client, prefix)
-    save_id = save_id or new_save_id()
-    is_model = SINGLE_NAME in saved or INDEX_NAME in saved
-
-    folder = target.observe(set(filter(None, map(whole_name, saved))))
-    if is_model:
-        _refuse_preferred_layout(prefix, folder, saved)
-    states = _compare_all(client, prefix, saved)
-    remote = _observe_link(target, folder, saved, states)
-
-    files, change = lay_out(saved, states, folder, remote, save_id)
-    save = _Save(target, files, change, save_id)
-    written = save.store(plan_publish(folder, change, remote), has_progress)
-
-    for warning in save.warnings:
-        warn(warning)
-    if is_model:
-        _warn_of_other_weights(client, prefix, folder, INDEX_NAME in files)
-    warn_if_cache(client, prefix, written)
+def store_files(client: Client, prefix: str, saved: Files, save_id: str, options: SaveOptions) -> None:
+    """Stores a model, an adapter, a tokenizer or a pipeline. Its shards have their usual names, and `save_id` in their metadata."""
+    for _ in range(_MAX_ROUNDS):
+        with contextlib.suppress(_Overtaken):
+            warn_if_cache(client, prefix, _save_once(Target(client, prefix), saved, save_id, options))
+            return
+    raise failed(
+        f"other saves have replaced the model in {prefix} {_MAX_ROUNDS} times during this one: save from one process", "SaveConflict"
+    )
