@@ -1,5 +1,6 @@
 """Each file of a transfer arrives under its own name, and callers that share a file or filesystem lose nothing."""
 
+import json
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import PurePosixPath
 
@@ -160,3 +161,32 @@ def test_cat_reports_a_missing_file_of_a_list_with_recursive(fs, bucket):
     with pytest.raises(FileNotFoundError, match="missing"):
         fs.cat(paths, recursive=True)
     assert isinstance(fs.cat(paths, recursive=True, on_error="return")[paths[1]], FileNotFoundError)
+
+
+def test_many_files_are_removed_whatever_their_names(fs, s3, bucket):
+    store(fs, bucket, "d", "d.txt", *(f"d/{name}" for name in ("a&<b>", "line\rend", "\x01", " space ", "e", "e/f", "ü+%41")))
+    s3.put_object(Bucket=bucket, Key="d/marked/")
+    assert [fs.isdir(f"{bucket}/{name}") for name in ("d", "d/e", "d/marked", "d/m")] == [False, False, True, False]
+    fs.rm(f"{bucket}/d", recursive=True)
+    assert [each["Key"] for each in s3.list_objects_v2(Bucket=bucket)["Contents"]] == ["d.txt"]
+
+
+def test_a_file_that_a_removal_cannot_delete_is_an_error(fs, s3, bucket):
+    store(fs, bucket, "d/free", "d/kept")
+    allowed = {"s3:ListBucket": bucket, "s3:DeleteObject": f"{bucket}/d/free"}
+    statements = [{"Effect": "Allow", "Principal": "*", "Action": key, "Resource": f"arn:aws:s3:::{arn}"} for key, arn in allowed.items()]
+    s3.put_bucket_policy(Bucket=bucket, Policy=json.dumps({"Version": "2012-10-17", "Statement": statements}))
+    stranger = OpenLakeFileSystem(anon=True)
+    with pytest.raises(PermissionError, match="d/kept"):
+        stranger.rm(f"{bucket}/d", recursive=True)
+    with pytest.raises(PermissionError):
+        stranger.exists(f"{bucket}/d/kept")
+    assert stored(fs, bucket) == {"d/kept": "d/kept"}
+
+
+@pytest.mark.parametrize("proxy", ["openlake"], indirect=True)
+def test_a_file_that_is_replaced_after_the_listing_is_copied(fs, proxy, bucket):
+    store(fs, bucket, "d/a", "d.txt")
+    proxy.before = lambda exchange: exchange.method == "PUT" and fs.pipe(f"{bucket}/d/a", b"newer")
+    OpenLakeFileSystem(endpoint_url=proxy.url).copy(f"{bucket}/d", f"{bucket}/e", recursive=True)
+    assert stored(fs, f"{bucket}/e") == {"a": "newer"}

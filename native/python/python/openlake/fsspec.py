@@ -3,7 +3,7 @@
 from typing import Any
 
 from ._fsspec.attributes import Attributes
-from ._fsspec.listing import VERSION_MARK
+from ._fsspec.lookup import VERSION_MARK
 from ._fsspec.options import headers_of, open_client
 
 

@@ -1,6 +1,7 @@
 """Finds the files of a copy's source, and selects them by filters."""
 
 import fnmatch
+import contextlib
 import os
 import posixpath
 import sys
@@ -104,6 +105,12 @@ def _find_objects(client: Client, source: str, name: str | None, prefers_prefix:
             return [File(source, client.stat(source).size, name)], True
         except FileNotFoundError:
             pass
+        except PermissionError:
+            # The grant of a folder does not include the key with its name.
+            with contextlib.suppress(PermissionError):
+                if files := below():
+                    return files, False
+            raise
     if not prefers_prefix and (files := below()):
         return files, False
     raise not_found(f"{source} is no object, and has none below it", "NoSuchKey")

@@ -8,8 +8,10 @@ from typing import Any
 
 from .._requests import send
 from .._threads import in_parallel
+from .batch_delete import delete_all
 from .listing import Listing
 from .options import headers_of, refuse_others
+from .survey import Survey
 
 THREADS = 16
 
@@ -70,10 +72,13 @@ class Folders(Listing):
             self.mkdir(bucket)
             return
         # One with files must vanish when another client deletes them.
-        with contextlib.suppress(FileNotFoundError, PermissionError):
-            if key and self._has_children(name):
+        try:
+            if not key:
+                self._require_bucket(bucket)
+            elif self._has_children(name):
                 return
-        self._require_bucket(bucket)
+        except (FileNotFoundError, PermissionError):
+            self._require_bucket(bucket)
         if key:
             self._empty_folders.add(name)
 
@@ -93,15 +98,8 @@ class Folders(Listing):
             raise NotADirectoryError(errno.ENOTDIR, os.strerror(errno.ENOTDIR), name)
         if self._children(name, versions=False):
             raise OSError(errno.ENOTEMPTY, os.strerror(errno.ENOTEMPTY), name)
-        self._remove_folders([name])
-
-    def _remove_folders(self, names: list[str]) -> None:
-        self._empty_folders.difference_update(names)
-        # Consoles create an empty object for each folder.
-        markers = [f"s3://{name}/" for name in names]
-        in_parallel(
-            self.client.delete, [url for url, is_there in zip(markers, self.client.exists(markers), strict=True) if is_there], THREADS
-        )
+        self._empty_folders.discard(name)
+        delete_all(self.client, Survey(self).markers_of([name]))
 
     def rm_file(self, path: Any, version_id: str | None = None) -> None:
         """Deletes a file. It is not an error if there is none.
@@ -119,31 +117,31 @@ class Folders(Listing):
     def _refuse_directory(self, path: Any) -> None:
         # Deleting a file does not need the permission to list.
         with contextlib.suppress(PermissionError):
-            if not isinstance(path, str | os.PathLike) or not self._has_children(name := self._name(path)):
+            if not self._has_children(name := self._name(path)):
                 return
             if os.fspath(path).endswith("/") or not self.isfile(name):
                 raise IsADirectoryError(errno.EISDIR, f"{name} is a directory, expected recursive=True")
 
-    def _directories_of(self, path: Any) -> set[str] | None:
+    def _directories_of(self, path: Any, survey: Survey) -> set[str] | None:
         """What precedes a final `/` or `/**`, which fsspec would take for files too. None if the path can mean a file."""
         text, name = os.fspath(path), self._name(path)
         if not text.endswith(("/", "/**")):
             return None
-        if not glob.has_magic(name) or self._is_literal(name):
+        if not glob.has_magic(name) or self._is_literal(name, survey):
             with contextlib.suppress(PermissionError):
                 return {name} if text.endswith("/") and self._has_children(name) else None
             return None
         top = name.removesuffix("/**")
         return set(self.glob(top)) if glob.has_magic(top) else {top}
 
-    def _to_remove(self, path: Any, recursive: bool, maxdepth: int | None) -> tuple[set[str], set[str]]:
+    def _to_remove(self, path: Any, recursive: bool, maxdepth: int | None, survey: Survey) -> tuple[set[str], set[str]]:
         """All names that the paths stand for, and those of them that may be files."""
-        tops = {each: self._directories_of(each) for each in ([path] if isinstance(path, str | os.PathLike) else path)}
+        tops = {each: self._directories_of(each, survey) for each in ([path] if isinstance(path, str | os.PathLike) else path)}
         groups = [([each], found) for each, found in tops.items() if found is not None]
         names, files = set[str](), set[str]()
         for paths, directories in [*groups, ([each for each in tops if tops[each] is None], None)]:
             try:
-                found = {name.lstrip("/") for name in self.expand_path(paths, recursive=recursive, maxdepth=maxdepth)}
+                found = {name.lstrip("/") for name in survey.expand_path(paths, recursive, maxdepth)}
             except FileNotFoundError as error:
                 # An answer of the store, such as a missing bucket.
                 if error.errno is not None:
@@ -151,7 +149,7 @@ class Folders(Listing):
                 continue
             starts = ("",) if directories is None else tuple(f"{each}/" for each in directories)
             names |= found
-            files |= {name for name in found if name.startswith(starts) and not name.endswith("/")}
+            files |= {name for name in found if name.startswith(starts) and not name.endswith("/") and not survey.is_listed_directory(name)}
         if not names:
             raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT), path)
         return {name for name in names if "/" in name}, {name for name in files if "/" in name}
@@ -169,10 +167,13 @@ class Folders(Listing):
             IsADirectoryError: `path` is a directory with files, and `recursive` is false.
         """
         refuse_others("rm", options)
-        if not recursive:
+        survey = Survey(self)
+        if not recursive and isinstance(path, str | os.PathLike) and (not glob.has_magic(os.fspath(path)) or survey.exists(path)):
             self._refuse_directory(path)
-        names, files = self._to_remove(path, recursive, maxdepth)
-        in_parallel(self.rm_file, sorted(files), THREADS)
-        if recursive and maxdepth is None:
-            self._remove_folders(sorted(names))
+        names, files = self._to_remove(path, recursive, maxdepth, survey)
+        versions = sorted(name for name in files if self._locate(name)[1] is not None)
+        in_parallel(self.rm_file, versions, THREADS)
+        markers = survey.markers_of(names.difference(versions)) if recursive and maxdepth is None else []
+        # An object may have the name of a directory too, but the grant of that folder does not include it.
+        delete_all(self.client, files.difference(versions).union(markers), optional=survey.roots)
         self._empty_folders.difference_update(names)

@@ -1,4 +1,4 @@
-"""Paths, and what exists under them."""
+"""What exists below a path."""
 
 import glob
 import os
@@ -7,126 +7,14 @@ from datetime import datetime
 from hashlib import sha256
 from typing import Any
 
-from fsspec import AbstractFileSystem
-
-from .._client import Client
-from .._empty_folders import empty_folders, forget_parents
 from .callers import is_from_mapper
 from .entries import Entry, directory, head, list_buckets, list_current, list_versions
+from .lookup import VERSION_MARK, Lookup
 from .options import refuse_others
+from .survey import Survey
 
-VERSION_MARK = "?versionId="
 
-
-class Listing(AbstractFileSystem):  # type: ignore[misc]
-    client: Client
-    version_aware: bool
-    _endpoint_url: str
-
-    @property
-    def _empty_folders(self) -> set[str]:
-        return empty_folders(self._endpoint_url)
-
-    def _name(self, path: Any) -> str:
-        name: str = self._strip_protocol(path).lstrip("/")
-        if not name:
-            raise ValueError(f"path is {path!r}, expected openlake://BUCKET/KEY")
-        return name
-
-    def _locate(self, path: Any, version_id: str | None = None) -> tuple[str, str | None]:
-        """The name without a version, and the version."""
-        name = self._name(path)
-        name, _, in_path = name.partition(VERSION_MARK) if self.version_aware else (name, "", "")
-        if in_path and version_id and in_path != version_id:
-            raise ValueError(f"version_id is {version_id!r}, expected {in_path!r} as in the path")
-        return name, version_id or in_path or None
-
-    def _target(self, path: Any) -> str:
-        name, version_id = self._locate(path)
-        if version_id is not None:
-            raise ValueError(f"path is {path!r}, expected one without a version, because a version cannot be changed")
-        return name
-
-    def split_path(self, path: Any) -> tuple[str, str, str | None]:
-        """Returns the bucket, the key and the version ID.
-
-        Args:
-            path: A path or URL.
-        """
-        name, version_id = self._locate(path)
-        bucket, _, key = name.partition("/")
-        return bucket, key, version_id
-
-    def _forget_parents(self, name: str) -> None:
-        forget_parents(self._endpoint_url, name)
-
-    def _has_children(self, name: str) -> bool:
-        if is_found := any(objects for objects, _ in self.client._pages(f"s3://{name}/", max_keys=1)):
-            self._forget_parents(f"{name}/")
-        return is_found
-
-    def _empty_below(self, name: str) -> list[str]:
-        return [each for each in self._empty_folders.copy() if f"{each}/".startswith(f"{name}/")]
-
-    def info(self, path: Any, version_id: str | None = None, **options: Any) -> Entry:
-        """Describes a file or directory. A file has the keys of s3fs, such as `ETag`, `LastModified` and `VersionId`.
-
-        Args:
-            path: The file or directory.
-            version_id: A version of the file.
-            **options: Hints, such as `refresh`.
-        """
-        refuse_others("info", options)
-        if not self._strip_protocol(path).strip("/"):
-            return directory("")
-        name, version_id = self._locate(path, version_id)
-        if "/" not in name and version_id is None:
-            self._has_children(name)
-            return directory(name)
-        try:
-            entry = head(self.client._engine(), name, version_id).entry
-        except FileNotFoundError:
-            if version_id is None and (self._has_children(name) or self._empty_below(name)):
-                return directory(name)
-            raise
-        if version_id is None:
-            self._forget_parents(name)
-        return entry
-
-    # The base class would take any error, such as a denied or unreachable store, for a missing path.
-    def _type_of(self, path: Any, **options: Any) -> str | None:
-        try:
-            return str(self.info(path, **options)["type"])
-        except FileNotFoundError:
-            return None
-
-    def exists(self, path: Any, **options: Any) -> bool:
-        """Whether a file or directory exists. It raises an error that leaves this unknown.
-
-        Args:
-            path: The file or directory.
-            **options: Those of `info`.
-        """
-        return self._type_of(path, **options) is not None
-
-    lexists = exists
-
-    def isfile(self, path: Any) -> bool:
-        """Whether an object has this name.
-
-        Args:
-            path: The file.
-        """
-        return self._type_of(path) == "file"
-
-    def isdir(self, path: Any) -> bool:
-        """Whether this is a directory, and no object has its name.
-
-        Args:
-            path: The directory.
-        """
-        return self._type_of(path) == "directory"
-
+class Listing(Lookup):
     def _below(self, name: str, has_folders: bool, versions: bool, prefix: str = "") -> Iterator[Entry]:
         if versions and not self.version_aware:
             raise ValueError("versions is True, expected a filesystem with version_aware=True")
@@ -212,19 +100,39 @@ class Listing(AbstractFileSystem):  # type: ignore[misc]
             versions: As for `ls`.
             **options: Hints.
         """
+        survey = options.pop("_survey", None)
         refuse_others("find", options)
         if maxdepth is not None and maxdepth < 1:
             raise ValueError(f"maxdepth is {maxdepth}, expected at least 1")
-        root, entries = self._name(path), dict[str, Entry]()
+        root, entries, markers = self._name(path), dict[str, Entry](), set[str]()
         for entry in self._below(root, False, versions, prefix) if maxdepth is None else self._down_to(root, maxdepth, versions, prefix):
             parent = name = entry["name"]
             if not name.endswith("/"):
                 entries[name] = entry
+            elif entry["type"] == "file":
+                markers.add(name)
             while withdirs and len(parent := parent.rpartition("/")[0]) >= len(root):
                 entries.setdefault(parent, directory(parent))
-        if not entries and not prefix and self.isfile(root):
-            entries = {entry["name"]: entry for entry in self.ls(root, True, versions=True)} if versions else {root: self.info(root)}
+        if not entries and not prefix:
+            entries = self._as_file(root, versions, survey)
+        if survey is not None:
+            survey.record(root, entries, markers if maxdepth is None and not prefix else None)
         return {name: entries[name] for name in sorted(entries)} if detail else sorted(entries)
+
+    def _as_file(self, name: str, versions: bool, survey: Survey | None) -> dict[str, Entry]:
+        if survey is not None and (listed := survey.file(name)) is not None:
+            return {name: listed}
+        try:
+            entry = head(self.client._engine(), name).entry if self._is_plain_key(name) else self.info(name)
+        except FileNotFoundError:
+            return {}
+        except PermissionError:
+            # It raises again, unless the name is that of a granted folder.
+            self.isfile(name)
+            return {}
+        if entry["type"] != "file":
+            return {}
+        return {each["name"]: each for each in self.ls(name, True, versions=True)} if versions else {name: entry}
 
     def walk(self, path: Any, maxdepth: int | None = None, topdown: bool = True, on_error: Any = "omit", **options: Any) -> Iterator[Any]:
         """Yields each directory with the names of its directories and files.
@@ -260,7 +168,13 @@ class Listing(AbstractFileSystem):  # type: ignore[misc]
         return sum(sizes.values()) if total else sizes
 
     def expand_path(
-        self, path: Any, recursive: bool = False, maxdepth: int | None = None, assume_literal: bool = False, **options: Any
+        self,
+        path: Any,
+        recursive: bool = False,
+        maxdepth: int | None = None,
+        assume_literal: bool = False,
+        withdirs: bool = True,
+        **options: Any,
     ) -> list[str]:
         """Returns the paths that patterns stand for. A path that exists is not a pattern: removing `run[1]` must not remove `run1`.
 
@@ -269,18 +183,21 @@ class Listing(AbstractFileSystem):  # type: ignore[misc]
             recursive: Whether to include everything below them.
             maxdepth: As for `find`.
             assume_literal: Whether no path is a pattern.
+            withdirs: Whether to include the directories that listings show.
             **options: Hints.
         """
+        # fsspec passes it on to `find`.
+        survey = options.pop("_survey", None) or Survey(self)
         refuse_others("expand_path", options)
         paths = [path] if isinstance(path, str | os.PathLike) else list(path)
-        literal = {each for each in paths if assume_literal or glob.has_magic(os.fspath(each)) and self._is_literal(each)}
-        found = super().expand_path(list(literal), recursive, maxdepth, assume_literal=True) if literal else []
+        literal = {each for each in paths if assume_literal or glob.has_magic(os.fspath(each)) and self._is_literal(each, survey)}
+        found = super().expand_path(list(literal), recursive, maxdepth, assume_literal=True, _survey=survey) if literal else []
         if (others := [each for each in paths if each not in literal]) or not literal:
-            found += super().expand_path(others, recursive, maxdepth)
-        return sorted(set(found))
+            found += super().expand_path(others, recursive, maxdepth, _survey=survey)
+        return sorted({name for name in found if withdirs or not survey.is_known_directory(name)})
 
-    def _is_literal(self, path: Any) -> bool:
-        return is_from_mapper() or self._locate(path)[1] is not None or self.exists(path)
+    def _is_literal(self, path: Any, survey: Survey) -> bool:
+        return is_from_mapper() or self._locate(path)[1] is not None or survey.exists(path)
 
     def modified(self, path: Any, version_id: str | None = None, refresh: bool = False) -> datetime:
         """Returns when a file was written, in UTC.

@@ -19,7 +19,7 @@ from .._requests import is_replicated, replication_status
 from .._server_copy import is_content_header, read_tags
 from .entries import head
 from .folders import Folders
-from .listing import VERSION_MARK
+from .lookup import VERSION_MARK
 from .options import headers_of, refuse_others, require_choice
 from .reader import Reader, UncachedReader
 from .transaction import CheckedTransaction

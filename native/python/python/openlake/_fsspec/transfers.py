@@ -12,15 +12,21 @@ from fsspec.utils import check_contained, isfilelike
 
 from .._errors import OpenLakeError
 from .._local_files import steps_of
-from .._local_io import replacing
+from .._local_io import open_output, replacing
+from .._object_info import ObjectInfo
 from .._reader import read_bytes
 from .._server_copy import copy_on_server, is_content_header
 from .._threads import in_parallel
+from .batch_delete import delete_all
 from .entries import Head, head
 from .folders import THREADS
 from .opening import Opening, overlay
 from .options import COPY_HEADERS, headers_of, refuse_others, require_choice
 from .pairs import Pair, is_paired, pairs_of, reads_first, refuse_collisions
+from .survey import Survey
+
+# Up to this size, a read needs no earlier request for the size of its object.
+_SMALL_BYTES = 4 << 20
 
 
 class Transfers(Opening):
@@ -36,8 +42,11 @@ class Transfers(Opening):
         """
         refuse_others("cat_file", options)
         name, version_id = self._locate(path, version_id)
-        if start is None and end is None and version_id is None:
+        if not start and end is None and version_id is None:
             return self.client.get(f"s3://{name}")
+        if version_id is None and end is not None and 0 <= (start := start or 0) < end <= min(start + _SMALL_BYTES, 1 << 62):
+            count = self.client.get_into(f"s3://{name}", data := bytearray(end - start), start)
+            return bytes(memoryview(data)[:count])
         info = head(self.client._engine(), name, version_id).info
         wanted = range(info.size)[start:end]
         return read_bytes(self.client._engine(), info, wanted.start, wanted.stop)
@@ -54,12 +63,15 @@ class Transfers(Opening):
         """
         refuse_others("cat", options, ("start", "end", "version_id"))
         require_choice("on_error", on_error, "raise", "omit", "return")
-        names = self.expand_path(path, recursive, maxdepth)
+        survey = Survey(self)
+        names = survey.expand_path(path, recursive, maxdepth)
         if isinstance(path, list | tuple):
             # With `recursive`, fsspec drops a missing file if another one exists.
             names = sorted({*names, *(name for name in map(self._strip_protocol, path) if not glob.has_magic(name))})
         elif names == [self._strip_protocol(path)]:
             return self.cat_file(names[0], **options)
+        if recursive:
+            names = [name for name in names if not survey.is_known_directory(name)]
         if options or self.version_aware or recursive:
             bodies = self._each(lambda name: self.cat_file(name, **options), names, on_error)
         else:
@@ -98,7 +110,14 @@ class Transfers(Opening):
         return self._each(lambda each: self.cat_file(*each, **options), list(zip(paths, starts, ends, strict=True)), on_error)
 
     def _pairs(
-        self, source: Any, target: Any, is_directory: Callable[[str], bool], recursive: bool, maxdepth: int | None, version_id: str | None
+        self,
+        survey: Survey,
+        source: Any,
+        target: Any,
+        is_directory: Callable[[str], bool],
+        recursive: bool,
+        maxdepth: int | None,
+        version_id: str | None,
     ) -> list[Pair]:
         # fsspec would take a path object for a list, and put even a single file below the target.
         source = os.fspath(source) if isinstance(source, os.PathLike) else source
@@ -106,7 +125,7 @@ class Transfers(Opening):
             # A version may exist although its file does not.
             is_into = target.endswith("/") or is_directory(target)
             return [(source, os.path.join(target, os.path.basename(found[0])) if is_into else target)]
-        return pairs_of(self, source, target, is_directory, recursive, maxdepth, lambda name: self._locate(name)[0])
+        return pairs_of(survey, source, target, is_directory, recursive, maxdepth, lambda name: self._locate(name)[0])
 
     def get(
         self, rpath: Any, lpath: Any, recursive: bool = False, callback: Any = DEFAULT_CALLBACK, maxdepth: int | None = None, **options: Any
@@ -123,12 +142,13 @@ class Transfers(Opening):
         """
         refuse_others("get", options, ("version_id",))
         target = lpath if isinstance(lpath, list | tuple) else make_path_posix(lpath)
-        pairs = self._pairs(rpath, target, os.path.isdir, recursive, maxdepth, options.get("version_id"))
+        survey = Survey(self)
+        pairs = self._pairs(survey, rpath, target, os.path.isdir, recursive, maxdepth, options.get("version_id"))
         targets = [each for _, each in pairs]
         # A key may contain "..".
         if isinstance(target, str):
             check_contained(target, targets)
-        super().get([source for source, _ in pairs], targets, callback=callback, **options)
+        super().get([source for source, _ in pairs], targets, callback=callback, _survey=survey, **options)
 
     def get_file(
         self,
@@ -149,13 +169,24 @@ class Transfers(Opening):
             version_id: A version of the file.
             **options: Hints.
         """
+        survey = options.pop("_survey", None) or Survey(self)
         refuse_others("get_file", options)
         name, version_id = self._locate(rpath, version_id)
-        if outfile is not None or isfilelike(lpath) or (entry := self.info(name, version_id))["type"] == "directory":
+        if outfile is not None or isfilelike(lpath):
             super().get_file(name, lpath, callback, outfile, version_id=version_id)
+            return
+        is_directory = survey.is_known_directory(name)
+        if is_directory or (entry := version_id is None and survey.file(name) or self.info(name, version_id))["type"] == "directory":
+            os.makedirs(lpath, exist_ok=True)
             return
         os.makedirs(os.path.dirname(os.path.abspath(lpath)), exist_ok=True)
         callback.set_size(entry["size"])
+        if version_id is None and entry["size"] <= _SMALL_BYTES:
+            data = self.client.get(f"s3://{name}")
+            with open_output(os.fspath(lpath)) as output:
+                output.write(data)
+                callback.relative_update(len(data))
+            return
         if version_id is None:
             self.client.download_file(f"s3://{name}", lpath, progress=callback.relative_update)
             return
@@ -179,12 +210,15 @@ class Transfers(Opening):
         require_choice("on_error", on_error, None, "raise", "ignore")
         headers_of("copy", {name: value for name, value in options.items() if name != "version_id"}, COPY_HEADERS)
         with self._as_in_the_store(path2):
-            pairs = self._pairs_within(path1, path2, recursive, maxdepth, options.get("version_id"))
-            self._copy_each(pairs if is_paired(path1, path2) else reads_first(pairs), on_error, options)
+            survey = Survey(self)
+            pairs = self._pairs_within(survey, path1, path2, recursive, maxdepth, options.get("version_id"))
+            self._copy_each(pairs if is_paired(path1, path2) else reads_first(pairs), on_error, {**options, "_survey": survey})
 
-    def _pairs_within(self, source: Any, target: Any, recursive: bool, maxdepth: int | None, version_id: str | None) -> list[Pair]:
+    def _pairs_within(
+        self, survey: Survey, source: Any, target: Any, recursive: bool, maxdepth: int | None, version_id: str | None
+    ) -> list[Pair]:
         target = target if isinstance(target, list | tuple) else os.fspath(target)
-        pairs = self._pairs(source, target, self.isdir, recursive, maxdepth, version_id)
+        pairs = self._pairs(survey, source, target, self.isdir, recursive, maxdepth, version_id)
         return [(self._name(old), self._name(new)) for old, new in pairs]
 
     def _copy_each(self, pairs: list[Pair], on_error: str | None, options: dict[str, Any]) -> None:
@@ -232,15 +266,21 @@ class Transfers(Opening):
             **options: Parameters of PutObject, as for `open`, which replace those of the source. Also `MetadataDirective` and
                 `TaggingDirective`.
         """
+        survey = options.pop("_survey", None) or Survey(self)
         given, engine = headers_of("cp_file", options, COPY_HEADERS), self.client._engine()
         (source, version_id), target = self._locate(path1, version_id), self._target(path2)
-        try:
-            found = head(engine, source, version_id) if "/" in source else None
-        except FileNotFoundError:
-            found = None
-        if found is None and self.info(source, version_id)["type"] == "directory":
+        if version_id is None and source != target and self._copy_listed(survey, source, target, given):
+            if copied is not None:
+                copied[source] = target
+            return
+        survey.forget(target)
+        found, is_directory = None, survey.is_known_directory(source)
+        if not is_directory:
+            with contextlib.suppress(FileNotFoundError, PermissionError):
+                found = head(engine, source, version_id) if "/" in source else None
+        if found is None and (is_directory or self.info(source, version_id)["type"] == "directory"):
             # A console's folder has an object of its own, which would keep a moved directory in existence.
-            if "/" not in source or "/" not in target or not self.client.exists([f"s3://{source}/"])[0]:
+            if "/" not in target or not survey.markers_of([source]):
                 return
             source, target = f"{source}/", f"{target}/"
         found = found or head(engine, source, version_id)
@@ -258,6 +298,20 @@ class Transfers(Opening):
             self._forget_parents(target)
         if copied is not None:
             copied[source] = target
+
+    def _copy_listed(self, survey: Survey, source: str, target: str, given: dict[str, str]) -> bool:
+        """False if no listing has the current version of the source."""
+        if "/" not in target or (entry := survey.file(source)) is None:
+            return False
+        survey.forget(target)
+        try:
+            self._copy_found(Head(ObjectInfo(f"s3://{source}", entry["size"], entry["ETag"].strip('"')), {}), None, target, given)
+        except OpenLakeError as error:
+            if error.code != "PreconditionFailed":
+                raise
+            return False
+        self._forget_parents(target)
+        return True
 
     def _copy_found(self, found: Head, version_id: str | None, target: str, given: dict[str, str]) -> None:
         defaults = {name: value for name, value in self._default_headers.items() if not is_content_header(name)}
@@ -284,7 +338,8 @@ class Transfers(Opening):
         is_single = isinstance(path1, str | os.PathLike)
         path1 = path1 if is_single or isinstance(path1, tuple) else list(path1)
         sources = [self._target(each) for each in ([path1] if is_single else path1)]
-        if not recursive:
+        survey = Survey(self)
+        if not recursive and is_single and (os.fspath(path1).endswith("/") or survey.isdir(path1)):
             self._refuse_directory(path1)
         if path1 == path2 and not options:
             return
@@ -293,9 +348,9 @@ class Transfers(Opening):
             path1 = f"{sources[0]}/"
         copied: dict[str, str] = {}
         with self._as_in_the_store(path2):
-            pairs = self._pairs_within(path1, path2, recursive, maxdepth, None)
-            refuse_collisions(pairs, self.isfile)
-            self._copy_each(reads_first(pairs), "raise", {**options, "copied": copied})
-        in_parallel(self.client.delete, [f"s3://{name}" for name in sorted(copied.keys() - set(copied.values()))], THREADS)
+            pairs = self._pairs_within(survey, path1, path2, recursive, maxdepth, None)
+            refuse_collisions(pairs, survey.isfile)
+            self._copy_each(reads_first(pairs), "raise", {**options, "copied": copied, "_survey": survey})
+        delete_all(self.client, copied.keys() - set(copied.values()))
         if recursive:
             self._empty_folders.difference_update(folder for source in sources for folder in self._empty_below(source))
