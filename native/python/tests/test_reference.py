@@ -4,7 +4,7 @@ import ast
 
 from reference_page import MODULES, PAGE, SOURCE, entries, page, problems, public_names
 
-ADAPTERS = {"lmcache", "lmcache_server", "lmcache_vllm", "sglang", "sglang_plugin", "vllm", "vllm_connector", "vllm_plugin"}
+ADAPTERS = {"lmcache_server", "lmcache_vllm", "sglang", "sglang_plugin", "vllm", "vllm_connector", "vllm_plugin"}
 
 
 def test_the_page_is_as_generated():

@@ -22,7 +22,7 @@ _TRAINING_STATE = re.compile(r"(optimizer|scheduler|scaler|rng_state|training_ar
 _COMPONENT = re.compile(
     r"additional_chat_templates|custom_generate|speaker_embeddings|adapters|optional|\d+_\w+|\w*(tokenizer|processor|feature_extractor)\w*"
 )
-_UNRELATED = re.compile(r"\..*|checkpoint.*|.*(step|epoch|iter)[-_=]?\d+.*|runs|logs|wandb|original|onnx|openvino|coreml", re.DOTALL)
+UNRELATED_FOLDER = re.compile(r"\..*|checkpoint.*|.*(step|epoch|iter)[-_=]?\d+.*|runs|logs|wandb|original|onnx|openvino|coreml", re.DOTALL)
 _SETTINGS = (".json", ".py", ".txt", ".jinja", ".model", ".yaml", ".npy")
 # Beyond these, subfolders with unknown names hold datasets or other models.
 _MAX_SUBFOLDERS, _MAX_SUBFOLDER_FILES = 32, 256
@@ -102,7 +102,7 @@ def list_model(client: Client, prefix: str, with_unknown_folders: bool = True) -
         components |= _module_folders(client.get(prefix + "modules.json")).intersection(filter(None, names))
     indexes = [client.get(prefix + name) for name in top if INDEX.fullmatch(name)] if names and with_unknown_folders else []
     whole = components | {file.partition("/")[0] for index in indexes for file in files_in_index(index)}.intersection(names)
-    unknown = [name for name in names if name and name not in whole and not _UNRELATED.fullmatch(name)]
+    unknown = [name for name in names if name and name not in whole and not UNRELATED_FOLDER.fullmatch(name)]
 
     def list_subfolder(name: str) -> list[ObjectInfo]:
         if name in whole:

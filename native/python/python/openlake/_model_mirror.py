@@ -43,12 +43,21 @@ def folder_name(prefix: str) -> str:
     return re.sub(r"[^\w.-]+", "_", prefix.removeprefix("s3://")).strip("_")[-60:].lstrip(".") or "model"
 
 
+def _versions_digest(client: Client, prefix: str, files: Iterable[ObjectInfo]) -> str:
+    versions = repr((client.stats()["endpoint_url"], prefix, sorted((info.url.removeprefix(prefix), info.etag) for info in files)))
+    return hashlib.sha256(versions.encode()).hexdigest()[:32]
+
+
 def versioned_folder(client: Client, prefix: str, files: Iterable[ObjectInfo], cache_folder: str) -> str:
     """It is named after the versions of its files, so a replaced model gets another, and processes can share one."""
-    versions = repr((client.stats()["endpoint_url"], prefix, sorted((info.url.removeprefix(prefix), info.etag) for info in files)))
-    folder = os.path.join(cache_folder, "openlake", hashlib.sha256(versions.encode()).hexdigest()[:32], folder_name(prefix))
+    folder = os.path.join(cache_folder, "openlake", _versions_digest(client, prefix, files), folder_name(prefix))
     os.makedirs(folder, exist_ok=True)
     return folder
+
+
+def is_current(client: Client, prefix: str, folder: str) -> bool:
+    """Whether the bucket still has the model for which `mirror_model` returned this folder."""
+    return os.path.basename(os.path.dirname(folder)) == _versions_digest(client, prefix, list_model(client, prefix).files.values())
 
 
 def is_versioned_folder(path: str) -> bool:

@@ -2,13 +2,10 @@
 
 import ctypes
 import functools
-import logging
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-import psutil
 import torch
-from sglang.srt.environ import envs
 from sglang.srt.mem_cache.hicache_storage import (
     HiCacheStorage,
     HiCacheStorageConfig,
@@ -18,59 +15,15 @@ from sglang.srt.mem_cache.hicache_storage import (
     PoolTransferResult,
     l3_page_span,
 )
-from sglang.srt.runtime_context import get_context, get_lora, get_model, get_platform, get_server_args, get_spec, publish_role
-from sglang.version import __version__ as sglang_version
 
 from ._buffers import Buffer
 from ._errors import failed
 from ._kv.blocks import BlockStore, ProcessBound, leading_hits
-from ._kv.fingerprint import describe_adapter, describe_files, describe_model, fields_of, fingerprint
-from ._object_info import is_url
+from ._kv.fingerprint import fields_of, fingerprint
+from ._kv.sglang_settings import describe_server, has_updated_weights, server_weights
 
 __all__ = ["OpenLakeStorage"]
 
-_log = logging.getLogger("openlake")
-
-# The arguments of the server that change the KV cache of a prompt. Some models choose their RoPE factors by `context_length`.
-_SERVER_FIELDS = (
-    "dtype",
-    "quantization",
-    "modelopt_quant",
-    "kv_cache_dtype",
-    "indexer_kv_cache_dtype",
-    "qsa_indexer_dtype",
-    "mamba_ssm_dtype",
-    "json_model_override_args",
-    "context_length",
-    "device",
-    "attention_backend",
-    "prefill_attention_backend",
-    "decode_attention_backend",
-    "dsa_prefill_backend",
-    "dsa_decode_backend",
-    "enable_page_major_kv_layout",
-    "cp_kv_layout",
-    "mm_process_config",
-    "speculative_algorithm",
-    "speculative_draft_model_quantization",
-    "speculative_draft_attention_backend",
-    "speculative_draft_kv_cache_dtype",
-)
-# These change how a device packs a page, which the host pool copies as it is.
-_PLATFORM_FIELDS = ("is_hip", "device_capability")
-_VARIABLES = (
-    "SGLANG_USE_AITER",
-    "SGLANG_AITER_KV_CACHE_LAYOUT",
-    "SGLANG_DSA_HIP_DISABLE_PRESHUFFLE",
-    "SGLANG_DSV4_KV_LAYOUT",
-    "SGLANG_DSV4_COMPRESSED_KV_LAYOUT",
-    "SGLANG_DSV4_COMPRESS_STATE_DTYPE",
-    "SGLANG_HIP_DSV41_INDEX_K_PAGE8",
-    "SGLANG_MAMBA_CONV_DTYPE",
-    "SGLANG_MAMBA_SSM_DTYPE",
-    "SGLANG_OPT_MINIMAX_M3_FP8_INDEX_CACHE",
-    "SGLANG_OPT_USE_ONLINE_COMPRESS",
-)
 _POOL_FIELDS = (
     "layout",
     "storage_format_tag",
@@ -83,38 +36,6 @@ _POOL_FIELDS = (
     "head_num",
     "head_dim",
 )
-
-
-def _started_ns() -> int | None:
-    """SGLang starts a process for the scheduler of each rank, which loads the weights and then creates the backend."""
-    return int(psutil.Process().create_time() * 1e9) if publish_role() == "scheduler" else None
-
-
-def _describe_server() -> dict[str, object]:
-    """SGLang passes a backend only the served name of the model, which is an alias."""
-    if not get_context().is_config_namespace_published("model"):
-        _log.warning("SGLang's arguments were not found, so the keys omit the model's weights, revision, quantization and overrides")
-        return {}
-    arguments, lora = get_server_args(), get_lora()
-    model, draft = arguments.model_path, arguments.speculative_draft_model_path
-    # A URL says nothing about its weights. The name of the folder that stands for it depends on their ETags.
-    model = get_model().model_path if is_url(model) else model
-    draft = get_spec().speculative_draft_model_path if is_url(draft) else draft
-    # `arguments` has what the user typed, and so no attention backend that SGLang chose.
-    resolved = get_context().resolved_server_args_dict()
-    adapters, started_ns = (lora.lora_paths or ()) if lora.enable_lora else (), _started_ns()
-    return {
-        **describe_model(model, revision=arguments.revision, started_ns=started_ns),
-        **{name: resolved.get(name) for name in _SERVER_FIELDS},
-        **fields_of(get_platform(), _PLATFORM_FIELDS),
-        **{name: getattr(envs, name).get() for name in _VARIABLES if hasattr(envs, name)},
-        "version": sglang_version,
-        "has_random_weights": arguments.load_format == "dummy",
-        "draft": draft and describe_model(draft, revision=arguments.speculative_draft_model_revision, started_ns=started_ns),
-        # SGLang's keys have the name and the path of these. An adapter that is loaded later gets a random ID.
-        "adapters": {each.lora_name: describe_adapter(each.lora_path, started_ns) for each in adapters},
-        "scale_files": describe_files(arguments.quantization_param_path, started_ns),
-    }
 
 
 def _pieces(addresses: Any, sizes: Any) -> Iterator[Buffer]:
@@ -160,18 +81,19 @@ class OpenLakeStorage(HiCacheStorage, ProcessBound):
         self._is_zero_copy = bool(extra.setdefault("interface_v1", 1))
         self._bind_to_process()
         self._config = storage_config
-        self._server = fingerprint(_describe_server())
+        self._server = fingerprint(describe_server())
         self._blocks = BlockStore(**options)
+        self._weights = server_weights()
         self.registered_pools: dict[str, Any] = {}
 
     def batch_exists(self, keys: list[str], extra_info: object = None) -> int:
-        return leading_hits(self._blocks.exists(self._names(keys)))
+        return leading_hits(self._exist(keys))
 
     def batch_get_v1(self, keys: list[str], host_indices: torch.Tensor, extra_info: object = None) -> list[bool]:
-        return self._blocks.load(self._names(keys), self._pages(len(keys), host_indices))
+        return self._load(keys, self._pages(len(keys), host_indices))
 
     def batch_set_v1(self, keys: list[str], host_indices: torch.Tensor, extra_info: object = None) -> list[bool]:
-        return self._blocks.store(self._names(keys), self._pages(len(keys), host_indices))
+        return self._store(keys, self._pages(len(keys), host_indices))
 
     def batch_exists_v2(
         self, keys: list[str], pool_transfers: list[PoolTransfer] | None = None, extra_info: object = None
@@ -180,7 +102,7 @@ class OpenLakeStorage(HiCacheStorage, ProcessBound):
         hits = {PoolName.KV: kv_pages} if kv_pages else {}
         restorable = list(range(1, kv_pages + 1))
         for transfer in pool_transfers or []:
-            found = self._blocks.exists(self._names(keys[:kv_pages], transfer.name))
+            found = self._exist(keys[:kv_pages], transfer.name)
             if transfer.hit_policy == PoolHitPolicy.TRAILING_PAGES:
                 window = max(1, len(transfer.keys or ()))
                 lengths = {length for length in range(1, kv_pages + 1) if all(found[max(0, length - window) : length])}
@@ -208,26 +130,45 @@ class OpenLakeStorage(HiCacheStorage, ProcessBound):
         return self.batch_get([key], [target_location])[0]
 
     def batch_get(self, keys: list[str], target_locations: list[torch.Tensor], target_sizes: object = None) -> list[torch.Tensor | None]:
-        flags = self._blocks.load(self._names(keys), [[_bytes_of(page)] for page in target_locations])
+        flags = self._load(keys, [[_bytes_of(page)] for page in target_locations])
         return [page if is_hit else None for page, is_hit in zip(target_locations, flags, strict=True)]
 
     def set(self, key: str, value: torch.Tensor, target_location: object = None, target_sizes: object = None) -> bool:
         return self.batch_set([key], [value])
 
     def batch_set(self, keys: list[str], values: list[torch.Tensor], target_locations: object = None, target_sizes: object = None) -> bool:
-        return all(self._blocks.store(self._names(keys), [[_bytes_of(page.contiguous())] for page in values]))
+        return all(self._store(keys, [[_bytes_of(page.contiguous())] for page in values]))
 
     def clear(self) -> None:
         """Deletes the pages of this model and rank, which other servers may share."""
-        if left := self._blocks.delete(self._blocks.keys(self._scope())).count(False):
+        self._weights.wait()
+        if (scope := self._scope()) is None:
+            return
+        if left := self._blocks.delete(self._blocks.keys(scope)).count(False):
             raise failed(f"{left} pages could not be deleted", "NotDeleted")
 
     def close(self) -> None:
         self._blocks.close()
 
-    def _scope(self) -> str:
-        """SGLang's keys are hashes of tokens. This adds all else that determines the bytes of a page."""
+    def _exist(self, keys: Sequence[str], pool_name: str = PoolName.KV) -> list[bool]:
+        names = self._names(keys, pool_name)
+        return [False] * len(keys) if names is None else self._blocks.exists(names)
+
+    def _load(self, keys: Sequence[str], pages: Sequence[Sequence[Buffer]], pool_name: str = PoolName.KV) -> list[bool]:
+        names = self._names(keys, pool_name)
+        return [False] * len(keys) if names is None else self._blocks.load(names, pages)
+
+    def _store(self, keys: Sequence[str], pages: Sequence[Sequence[Buffer]], pool_name: str = PoolName.KV) -> list[bool]:
+        names = self._names(keys, pool_name)
+        return [False] * len(keys) if names is None else self._blocks.store(names, pages)
+
+    def _scope(self) -> str | None:
+        """What determines a page besides its tokens and salt, which SGLang's keys have. None while the weights are unidentified."""
         self._check_process()
+        if has_updated_weights():
+            self._weights.forget("the weights were updated")
+        if (weights := self._weights.identity().digest) is None:
+            return None
         config, pool = self._config, self.mem_pool_host
         parts = [pool.layout, f"page{pool.page_size}", "pieces" if self._is_zero_copy else "flat"]
         ranks = {
@@ -237,11 +178,13 @@ class OpenLakeStorage(HiCacheStorage, ProcessBound):
             "dcp": (config.dcp_rank, config.dcp_size),
         }
         parts += [f"{name}{rank}of{size}" for name, (rank, size) in ranks.items() if size > 1]
-        parts.append(fingerprint([self._server, config.logical_page_size, fields_of(pool, _POOL_FIELDS)]))
+        parts.append(fingerprint([self._server, weights, config.logical_page_size, fields_of(pool, _POOL_FIELDS)]))
         return f"{(config.model_name or 'model').strip('/')}/{'-'.join(parts)}/"
 
-    def _names(self, keys: Sequence[str], pool_name: str = PoolName.KV) -> list[str]:
-        scope, pool = self._scope(), self.registered_pools.get(pool_name)
+    def _names(self, keys: Sequence[str], pool_name: str) -> list[str] | None:
+        if (scope := self._scope()) is None:
+            return None
+        pool = self.registered_pools.get(pool_name)
         suffix = "" if pool_name == PoolName.KV else f".{pool_name!s}.{fingerprint(fields_of(pool, _POOL_FIELDS))}"
         if _is_sharded(pool_name, pool):
             suffix += f".tp{self._config.tp_rank}of{self._config.tp_size}"
@@ -264,11 +207,11 @@ class OpenLakeStorage(HiCacheStorage, ProcessBound):
         if transfer.name == PoolName.KV and self._is_zero_copy:
             return self.batch_get_v1(keys, indices) if is_load else self.batch_set_v1(keys, indices)
         # Not every pool exposes its memory in every layout, so these pages are copied.
-        names, starts = self._names(keys, transfer.name), indices[:: l3_page_span(pool)].tolist()
+        starts = indices[:: l3_page_span(pool)].tolist()
         if not is_load:
-            return self._blocks.store(names, [[_bytes_of(pool.get_data_page(start, flat=True).contiguous())] for start in starts])
+            return self._store(keys, [[_bytes_of(pool.get_data_page(start, flat=True).contiguous())] for start in starts], transfer.name)
         pages = [pool.get_dummy_flat_data_page() for _ in keys]
-        flags = self._blocks.load(names, [[_bytes_of(page)] for page in pages])
+        flags = self._load(keys, [[_bytes_of(page)] for page in pages], transfer.name)
         for start, page, is_hit in zip(starts, pages, flags, strict=True):
             if is_hit:
                 pool.set_from_flat_data_page(start, page)

@@ -1,8 +1,6 @@
 """A secondary tier for the offloading connector of vLLM 0.36 (docs/reference/kv-cache.md)."""
 
-import logging
 import time
-import uuid
 from collections.abc import Callable, Iterable
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from typing import Any, NamedTuple
@@ -13,13 +11,11 @@ from vllm.v1.kv_offload.file_mapper import FileMapper
 from vllm.v1.kv_offload.tiering.base import JobResult, ParentContext, SecondaryTierManager, TransferJob
 
 from ._kv.blocks import BlockStore, ProcessBound
-from ._kv.fingerprint import describe_model, fields_of, fingerprint
+from ._kv.fingerprint import fields_of, fingerprint
 from ._kv.lora import LoraAdapters
-from ._kv.vllm_settings import calling_config, calling_request, describe_backend_choice, describe_engine, identifies_media
+from ._kv.vllm_settings import calling_config, calling_request, describe_backend_choice, describe_engine, engine_weights, identifies_media
 
 __all__ = ["OpenLakeTier"]
-
-_log = logging.getLogger("openlake")
 
 # In each direction. The blocks of a job are transferred in parallel too.
 _PARALLEL_JOBS = 8
@@ -27,9 +23,7 @@ _PARALLEL_JOBS = 8
 
 def _scope(config: Any, offloading: Any, chunk_bytes: int) -> str:
     """What vLLM's own names omit. They have the model's name or path, the dtype of the cache, the block sizes and the parallelism."""
-    if config is None:
-        _log.warning("vLLM's configuration was not found, so the keys omit the model's revision, quantization and overrides")
-    engine = describe_model(offloading.model.name) if config is None else describe_engine(config)
+    engine = None if config is None else describe_engine(config)
     layout = fields_of(offloading, ("model", "groups", "kv_cache_layout"))
     return fingerprint([engine, describe_backend_choice(config), chunk_bytes, layout])
 
@@ -41,6 +35,12 @@ class _Lookups(AsyncLookupManager):
 
     def batch_lookup(self, keys: list[OffloadKey], req_context: ReqContext) -> list[bool]:
         return self._exists(keys, req_context.req_id)
+
+
+class _Sharing(NamedTuple):
+    lora_request: Any
+    # Of the names of its objects: the digest of the model's and the adapter's weights.
+    suffix: str
 
 
 class _Job(NamedTuple):
@@ -72,25 +72,32 @@ class OpenLakeTier(SecondaryTierManager, ProcessBound):
         )
         self._blocks = BlockStore(**options)
         self._memory = parent_ctx.kv_view.cast("B")
+        self._weights = engine_weights(config)
         self._lora_adapters = LoraAdapters(config)
+        self._has_adapters = getattr(config, "lora_config", None) is not None
         self._identifies_media = config is None or identifies_media(config)
-        # By the ID of each request that has an adapter, or media without a hash.
-        self._suffixes: dict[str, str] = {}
-        self._lookups = _Lookups(tier_type, lambda keys, request_id: self._blocks.exists(self._names(keys, request_id)))
+        # By request ID. Any other request neither loads nor stores.
+        self._sharing: dict[str, _Sharing] = {}
+        self._lookups = _Lookups(tier_type, self._exist)
         self._loads = ThreadPoolExecutor(_PARALLEL_JOBS, "openlake-load")
         self._stores = ThreadPoolExecutor(_PARALLEL_JOBS, "openlake-store")
         self._jobs: list[_Job] = []
 
     def on_new_request(self, req_context: ReqContext) -> Any:
         request = calling_request(req_context.req_id)
-        if not self._identifies_media and getattr(request, "mm_features", None):
-            self._suffixes[req_context.req_id] = "." + uuid.uuid4().hex
-        elif (lora := getattr(request, "lora_request", None)) is not None:
-            self._suffixes[req_context.req_id] = "." + self._lora_adapters.digest(lora)
+        if request is None:
+            is_identified = self._identifies_media and not self._has_adapters
+        else:
+            is_identified = self._identifies_media or not request.mm_features
+        lora_request = getattr(request, "lora_request", None)
+        if is_identified and (suffix := self._suffix(lora_request)) is not None:
+            self._sharing[req_context.req_id] = _Sharing(lora_request, suffix)
         return super().on_new_request(req_context)
 
     def lookup(self, key: OffloadKey, req_context: ReqContext) -> LookupResult:
         self._check_process()
+        if req_context.req_id not in self._sharing:
+            return LookupResult.MISS
         is_hit = self._lookups.lookup(key, req_context)
         if is_hit is None:
             return LookupResult.RETRY
@@ -123,7 +130,10 @@ class OpenLakeTier(SecondaryTierManager, ProcessBound):
         return results
 
     def drain_jobs(self) -> None:
+        """vLLM calls it only to reset its cache, as it does when the weights change."""
         self._check_process()
+        self._weights.forget("the KV cache was reset")
+        self._sharing.clear()
         wait([job.result for job in self._jobs])
 
     def on_schedule_end(self, context: ScheduleEndContext) -> None:
@@ -131,7 +141,7 @@ class OpenLakeTier(SecondaryTierManager, ProcessBound):
 
     def on_request_finished(self, req_context: ReqContext) -> None:
         self._lookups.cleanup(req_context.req_id)
-        self._suffixes.pop(req_context.req_id, None)
+        self._sharing.pop(req_context.req_id, None)
 
     def shutdown(self) -> None:
         self._blocks.close()
@@ -141,17 +151,38 @@ class OpenLakeTier(SecondaryTierManager, ProcessBound):
         # vLLM cannot unmap its memory while a view of it exists.
         self._memory.release()
 
-    def _names(self, keys: Iterable[OffloadKey], request_id: str = "") -> list[str]:
-        suffix = self._suffixes.get(request_id, "")
-        return [self._mapper.get_file_name(key) + suffix for key in keys]
+    def _suffix(self, lora_request: Any) -> str | None:
+        weights = self._weights.identity().digest
+        adapter = None if weights is None else self._lora_adapters.digest(lora_request)
+        return None if adapter is None else fingerprint([weights, adapter])
+
+    def _names(self, keys: Iterable[OffloadKey], suffix: str) -> list[str]:
+        return [f"{self._mapper.get_file_name(key)}.{suffix}" for key in keys]
+
+    def _exist(self, keys: list[OffloadKey], request_id: str) -> list[bool]:
+        """Runs in another thread, perhaps after the request has ended."""
+        sharing = self._sharing.get(request_id)
+        return [False] * len(keys) if sharing is None else self._blocks.exists(self._names(keys, sharing.suffix))
 
     def _submit(self, job: TransferJob, is_load: bool, keys: Iterable[OffloadKey], chunk_ids: Iterable[int]) -> None:
         self._check_process()
         listed, ids = list(keys), [int(each) for each in chunk_ids]
+        sharing = self._sharing.get(job.req_context.req_id)
+        # The adapter may have been replaced while the request waited.
+        if sharing is None or self._suffix(sharing.lora_request) != sharing.suffix:
+            self._skip(job, is_load, listed)
+            return
         # Here, because a store can outlast its request.
-        names = self._names(listed, job.req_context.req_id)
+        names = self._names(listed, sharing.suffix)
         pool = self._loads if is_load else self._stores
         self._jobs.append(_Job(is_load, listed, pool.submit(self._transfer, job.job_id, is_load, listed, names, ids)))
+
+    def _skip(self, job: TransferJob, is_load: bool, keys: list[OffloadKey]) -> None:
+        """A load misses. A store succeeds with nothing, because vLLM would count it as an error of the tier."""
+        missed = keys if is_load else []
+        result: Future[JobResult] = Future()
+        result.set_result(JobResult(job.job_id, success=not missed, successful_keys=[] if missed else None, transfer_bytes=0))
+        self._jobs.append(_Job(is_load, missed, result))
 
     def _transfer(self, job_id: int, is_load: bool, keys: list[OffloadKey], names: list[str], chunk_ids: list[int]) -> JobResult:
         started, size = time.monotonic(), self.block_size_bytes

@@ -25,11 +25,11 @@ A failure of the store fails no request: the connector sets `kv_load_failure_pol
 `MultiConnector`, which has never run it, set that policy on the outer configuration.
 
 Keys cover the tokens, images, embeddings and salt of a request, the weights of its LoRA adapter, the model's files and settings, the
-release of vLLM, the parallelism, and the attention backend and layout that each worker chose. After vLLM resets the connector's cache,
-as it does for sleep mode or a pause that clears caches, the engine shares nothing with others until it restarts, because its weights may
-have changed. The same follows `reload_weights` with a checkpoint, and a change of the model's files during the start. Whatever else
-replaces weights in a running engine must cause such a reset. If prefix caching and the multimodal processor cache are both off, vLLM does
-not hash media, and requests with media bypass the bucket.
+release of vLLM, the parallelism, and the attention backend and layout that each worker chose. Weights above 1 GiB are hashed in the
+background, and the engine neither loads nor saves until then. It stops doing so for good if its weights may have changed: after vLLM
+resets the connector's cache, as it does for sleep mode or a pause that clears caches, after `reload_weights` with a checkpoint, and after
+a change of the model's files during the start. Whatever else replaces weights in a running engine must cause such a reset. If prefix
+caching and the multimodal processor cache are both off, vLLM does not hash media, and requests with media bypass the bucket.
 
 Counters in vLLM's `/metrics`, besides its own `vllm:external_prefix_cache_hits_total`:
 

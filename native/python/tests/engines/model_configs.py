@@ -20,6 +20,7 @@ VARIANTS = [
     {"dtype": "float16"},
     {"hf_overrides": {"rope_parameters": {"rope_type": "default", "rope_theta": 5.0}}},
     {"max_model_len": 1024},
+    {"load_format": "pt"},
 ]
 
 
@@ -35,7 +36,7 @@ def without_media_hashes(config):
     return config
 
 
-def vllm_config(model, hf_overrides=(), **settings):
+def vllm_config(model, hf_overrides=(), load_format="auto", **settings):
     """vLLM's own classes need a device and the model's code, so this has only their fields and defaults. test_serving.py uses real ones."""
     from transformers import LlamaConfig
     from vllm import config
@@ -50,6 +51,6 @@ def vllm_config(model, hf_overrides=(), **settings):
         config.VllmConfig,
         model_config=section(config.ModelConfig, model=model, hf_config=hf_config, **settings),
         cache_config=section(config.CacheConfig),
-        load_config=section(config.LoadConfig),
+        load_config=section(config.LoadConfig, load_format=load_format, model_loader_extra_config={}),
         parallel_config=section(config.ParallelConfig),
     )

@@ -13,6 +13,7 @@ from model_configs import model_folder
 from model_free_engine import BLOCK_TOKENS, CHUNK_BYTES, CHUNK_TOKENS, LAYERS, Engine, group, prompt
 from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram
 from seed import SEED
+from slow_hashing import held_hashing
 from vllm.config import MultiModalConfig, VllmConfig
 from vllm.lora.request import LoRARequest
 from vllm.v1.core.single_type_kv_cache_manager import ChunkedLocalAttentionManager, SlidingWindowManager
@@ -198,15 +199,50 @@ def test_another_model_dtype_backend_packing_or_layout_misses(engine, tmp_path):
     assert reused_by_new(engine) == 0
 
 
-def test_after_a_reset_an_engine_shares_only_with_itself(engine):
-    other_prompt = prompt(2, len(PROMPT))
+def stored_count(cache_url):
+    with Client() as client:
+        return len(list(client.list(cache_url)))
+
+
+def test_after_a_reset_an_engine_neither_loads_nor_saves(engine, cache_url):
     with engine() as replica:
         assert replica.reused(PROMPT) == 0
         assert replica.scheduler.reset_prefix_cache(reset_connector=True)
-        assert replica.reused(PROMPT) == replica.reused(other_prompt) == 0
-        assert replica.scheduler.reset_prefix_cache()
+        assert replica.reused(PROMPT) == replica.reused(prompt(2, len(PROMPT))) == 0
+    assert (stored_count(cache_url), reused_by_new(engine)) == (4, ALL)
+
+
+def test_an_adapter_that_was_changed_in_place_neither_loads_nor_saves(engine, tmp_path, cache_url):
+    with engine(settings={"cache_config": {"enable_prefix_caching": False}}) as replica:
+        fields = adapter(tmp_path / "tuned", "tuned", b"old")
+        assert [replica.reused(PROMPT, **fields) for _ in range(2)] == [0, ALL]
+        replica.add(prompt(2, len(PROMPT)), **fields)
+        adapter(tmp_path / "tuned", "tuned", b"newer")
+        assert [replica.reused(PROMPT, **fields) for _ in range(2)] == [0, 0]
+        assert stored_count(cache_url) == 4
+        assert [replica.reused(PROMPT) for _ in range(2)] == [0, ALL]
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [{"load_config": {"load_format": "ipc_cache"}}, {"model_config": {"model_weights": "s3://models/llama"}}],
+    ids=str,
+)
+def test_weights_that_are_not_the_files_of_the_model_are_not_saved(engine, cache_url, settings):
+    assert reused_by_new(partial(engine, settings=settings)) == stored_count(cache_url) == 0
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+def test_an_engine_serves_while_it_hashes_and_shares_from_its_next_request_on(engine, cache_url, is_async):
+    two_ranks = partial(engine, ranks=2, is_async=is_async, settings={"cache_config": {"enable_prefix_caching": False}})
+    assert reused_by_new(two_ranks) == 0
+    with held_hashing() as hashing, two_ranks() as replica:
+        assert replica.reused(PROMPT) == replica.reused(prompt(2, len(PROMPT))) == 0
+        assert stored_count(cache_url) == 2 * 4
+        hashing.release()
+        for worker in replica.workers:
+            worker._worker._weights.wait()
         assert replica.reused(PROMPT) == ALL
-    assert (reused_by_new(engine), reused_by_new(engine, other_prompt)) == (ALL, 0)
 
 
 TWO_GROUPS = [group(layers=LAYERS[:1]), group(SlidingWindowManager, LAYERS[1:], sliding_window=32)]

@@ -112,14 +112,14 @@ def versions(folder):
     return [model_folder(folder / name, name.encode()) for name in ("a", "b")]
 
 
-def test_an_engine_whose_model_is_replaced_during_its_start_shares_only_with_itself(cache_url, tmp_path):
+def test_an_engine_whose_model_is_replaced_during_its_start_shares_nothing(cache_url, tmp_path):
     (old, new), link = versions(tmp_path), tmp_path / "current"
     link.symlink_to(old)
     settings = {"": {"instance_id": str(engine_start(tmp_path))}, "cache_config": {"enable_prefix_caching": False}}
     link.unlink()
     link.symlink_to(new)
     with Engine(str(link), cache_url, settings=settings) as overtaken:
-        assert [overtaken.reused(PROMPT) for _ in range(2)] == [0, ALL]
+        assert [overtaken.reused(PROMPT) for _ in range(2)] == [0, 0]
     assert [reused_by_new(str(link), cache_url) for _ in range(2)] == [0, ALL]
 
 
@@ -131,7 +131,7 @@ def test_ranks_that_loaded_different_versions_leave_nothing_for_either(cache_url
 
 @pytest.mark.parametrize("is_async", [False, True])
 @pytest.mark.parametrize("is_stored", [False, True])
-def test_after_a_reload_an_engine_neither_loads_nor_saves_under_its_old_keys(cache_url, tmp_path, is_stored, is_async):
+def test_after_a_reload_an_engine_neither_loads_nor_saves(cache_url, tmp_path, is_stored, is_async):
     """The request is planned before the scheduler can know. test_connector_serving.py has vLLM's own reload."""
     scale, settings = torch.tensor(1.0), {"cache_config": {"enable_prefix_caching": False}}
     arguments = {"ranks": 2, "settings": settings, "is_async": is_async, "layer_of_rank": lambda rank: Attention(_k_scale=scale)}
@@ -145,6 +145,6 @@ def test_after_a_reload_an_engine_neither_loads_nor_saves_under_its_old_keys(cac
         scale.fill_(1.0)
         reloaded.drain()
         assert reloaded.computed_tokens[request] == len(PROMPT)
-        assert [reloaded.reused(PROMPT) for _ in range(2)] == [0, ALL]
+        assert [reloaded.reused(PROMPT) for _ in range(2)] == [0, 0]
     with engine() as new:
         assert new.reused(PROMPT) == (ALL if is_stored else 0)

@@ -191,8 +191,8 @@ def test_two_ranks_with_the_same_head_store_it_once_and_reuse_nothing_after_a_re
         reload_other_weights(model)
         new_tokens, cached_tokens = generate()
         assert new_tokens != tokens and cached_tokens == 0
-        wait_until("the new chunks to be saved", lambda: chunks("save", "ok") == 2 * CHUNK_COUNT)
-        assert generate() == (new_tokens, CACHED_TOKENS)
+        assert generate() == (new_tokens, 0)
+        assert len(list(client.list(cache_url))) == CHUNK_COUNT
 
 
 START_WITH_MLA = """

@@ -19,7 +19,7 @@ import torch
 from cache_counts import cache_counts
 from examples import example
 from local_cluster import OPENLAKE, wait_until
-from manual import commands, examples
+from manual import commands
 from safetensors.torch import save_file
 from tiny_models import embedding_model, gptq_model
 
@@ -147,7 +147,9 @@ def test_another_engine_loads_the_prompt_and_generates_the_same_tokens(cache_url
         text, tokens, cached_count = complete()
         assert "violet walrus" in text and cached_count == 0
         assert not is_hit(**embeddings(0.1))
-        wait_until("the chunks to be stored", lambda: len(list(client.list(cache_url))) == CHUNK_COUNT + 1)
+        # Only LMCache's own connector stores the chunk of the embeddings.
+        stored_count = CHUNK_COUNT + (connector == "LMCacheMPConnector")
+        wait_until("the chunks to be stored", lambda: len(list(client.list(cache_url))) == stored_count)
     assert cache_counts(cache_url)["Hits"] == 0
 
     with running(server, SERVER_PORT, variables):
@@ -164,90 +166,60 @@ def test_another_engine_loads_the_prompt_and_generates_the_same_tokens(cache_url
     assert wrong_hits == dict.fromkeys(wrong_hits, connector == "LMCacheMPConnector")
 
 
-@pytest.fixture
-def remote_command(cache_url, tmp_path, monkeypatch):
-    """The command for the remote connector, in a folder that has its configuration file."""
-    monkeypatch.chdir(tmp_path)
-    (tmp_path / "lmcache.yaml").write_text(*examples(PAGE, "yaml", cache_url))
-    return ["env", *serve_command("LMCacheConnectorV1Dynamic", cache_url)]
-
-
-def test_the_command_for_the_remote_connector_starts_and_lacks_only_a_gpu(remote_command, variables, capfd):
-    with running([*remote_command, *SMALL_ENGINE], ENGINE_PORT, variables):
-        assert "violet walrus" in complete()[0]
-    assert "No supported cpu connector found" in "".join(capfd.readouterr())
-
-
-KEYS_OF_A_PROMPT = """
-import torch
-from lmcache.inprocess.integration.vllm.utils import lmcache_get_or_create_config
-from lmcache.inprocess.v1.metadata import LMCacheMetadata
-from lmcache.inprocess.v1.token_database import ChunkedTokenDatabase
-config = lmcache_get_or_create_config()
-assert config.remote_storage_plugins == ["openlake"]
-database = ChunkedTokenDatabase(config, LMCacheMetadata("org/model", 1, 1, 0, 0, torch.bfloat16, (4, 2, 256, 3, 64)))
-print(*(key.to_string() for _, _, key in database.process_tokens(list(range(512)))))
-"""
-
-
-def test_the_settings_for_the_remote_connector_yield_the_same_keys_in_each_process(remote_command, variables):
-    command = [*remote_command[: remote_command.index("vllm")], "python", "-c", KEYS_OF_A_PROMPT]
-    outputs = [subprocess.check_output(command, env=variables, text=True) for _ in range(2)]
-    first, second = ([word for word in output.split() if word.startswith("org/model@")] for output in outputs)
-    assert len(first) == 2 and first == second
-
-
-SALTS_OF_AN_ADAPTER = """
-import sys, types
-from pathlib import Path
-from unittest import mock
-from vllm import SamplingParams
-from vllm.lora.request import LoRARequest
-from vllm.v1.request import Request
-from openlake.lmcache_vllm import LMCacheMPConnector, OpenLakeMPConnector
-for weights in (b"old", b"old", b"new"):
-    Path(sys.argv[1], "adapter_model.safetensors").write_bytes(weights)
-    # LMCache's constructor needs a server.
-    with mock.patch.object(LMCacheMPConnector, "__init__", return_value=None):
-        connector = OpenLakeMPConnector(None, types.SimpleNamespace(name="WORKER"))
-    connector.request_trackers, connector.lazy_offload = {}, False
-    request = Request("request", [1, 2], SamplingParams(), None, lora_request=LoRARequest("tuned", 1, sys.argv[1]))
-    print("salt=" + connector._get_or_create_request_tracker(request).cache_salt)
-"""
-
-
-def test_other_weights_of_an_adapter_at_the_same_path_get_another_salt(variables, tmp_path):
-    output = subprocess.check_output(["env", "python", "-c", SALTS_OF_AN_ADAPTER, tmp_path], env=variables, text=True)
-    first, same, other = (word for word in output.split() if word.startswith("salt="))
-    assert first == same != other
-
-
-SALTS_OF_ENGINES = """
-import sys, types
+SALTS_OF_REQUESTS = """
+import json, sys, types
 from pathlib import Path
 from unittest import mock
 from model_configs import model_folder, vllm_config, without_media_hashes
 from vllm import SamplingParams
+from vllm.lora.request import LoRARequest
 from vllm.multimodal.inputs import MultiModalFeatureSpec, PlaceholderRange
 from vllm.v1.request import Request
 from openlake.lmcache_vllm import LMCacheMPConnector, OpenLakeMPConnector
-config = without_media_hashes(vllm_config(model_folder(Path(sys.argv[1]))))
-image = [MultiModalFeatureSpec(data=None, modality="image", identifier="0-image-0", mm_position=PlaceholderRange(0, 1))]
-cases = [(False, "fp8", None)] * 2 + [(True, "fp8", None), (False, "fp8_ds_mla", None)] + [(False, "fp8", image)] * 2
-for has_amx, group, media in cases:
+
+model, adapter = map(Path, sys.argv[1:])
+
+def new_connector(weights=b"base", group="fp8", has_amx=False, **settings):
+    config = without_media_hashes(vllm_config(model_folder(model, weights), **settings))
+    role = types.SimpleNamespace(name="SCHEDULER")
+    # LMCache's constructor needs a server.
     with mock.patch.object(LMCacheMPConnector, "__init__", return_value=None):
         with mock.patch("torch.cpu._is_amx_tile_supported", return_value=has_amx):
-            connector = OpenLakeMPConnector(config, types.SimpleNamespace(name="SCHEDULER"), types.SimpleNamespace(kv_cache_groups=[group]))
-    connector.request_trackers, connector.lazy_offload = {}, False
-    print("salt=" + connector._get_or_create_request_tracker(Request("id", [1, 2], SamplingParams(), None, mm_features=media)).cache_salt)
+            connector = OpenLakeMPConnector(config, role, types.SimpleNamespace(kv_cache_groups=[group]))
+    connector.request_trackers, connector.lazy_offload, connector._role = {}, False, role
+    return connector
+
+def salt(connector, **fields):
+    "None if LMCache stores nothing of the request."
+    connector.request_trackers.clear()
+    tracker = connector._get_or_create_request_tracker(Request("id", [1, 2], SamplingParams(), None, **fields))
+    return None if tracker.max_offload_tokens == 0 else tracker.cache_salt
+
+def salt_with_adapter(connector, weights):
+    (adapter / "adapter_model.safetensors").write_bytes(weights)
+    return salt(connector, lora_request=LoRARequest("tuned", 1, str(adapter)))
+
+running = new_connector()
+image = [MultiModalFeatureSpec(data=None, modality="image", identifier="0-image-0", mm_position=PlaceholderRange(0, 1))]
+first = [salt(running), salt_with_adapter(running, b"old")]
+again = [salt(new_connector()), salt_with_adapter(new_connector(), b"old")]
+others = [salt(new_connector(**each)) for each in ({"weights": b"tuned"}, {"group": "fp8_ds_mla"}, {"has_amx": True})]
+others += [salt(running, cache_salt="tenant"), salt_with_adapter(new_connector(), b"newer")]
+unshared = [salt_with_adapter(running, b"newer"), salt(running, mm_features=image), salt(new_connector(load_format="ipc_cache"))]
+running.reset_cache()
+print("\\nsalts=" + json.dumps([first, again, others, [*unshared, salt(running)]]))
 """
 
 
-def test_another_packing_and_media_without_a_hash_get_another_salt(variables, tmp_path):
-    command = ["env", "python", "-c", SALTS_OF_ENGINES, tmp_path]
+def test_the_salt_covers_the_weights_and_unidentified_ones_are_not_stored(variables, tmp_path):
+    folders = [tmp_path / "model", tmp_path / "adapter"]
+    for folder in folders:
+        folder.mkdir()
+    command = ["env", "python", "-c", SALTS_OF_REQUESTS, *folders]
     output = subprocess.check_output(command, env=variables, text=True, cwd=Path(__file__).parent)
-    first, *others = (word for word in output.split() if word.startswith("salt="))
-    assert first == others[0] and len(set(others)) == 5
+    first, again, others, unshared = json.loads(output.partition("\nsalts=")[2].splitlines()[0])
+    assert first == again and len({*first, *others} - {None}) == len(first + others)
+    assert unshared == [None] * 4
 
 
 def upload_model(url):

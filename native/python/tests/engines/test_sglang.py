@@ -2,8 +2,11 @@
 
 import argparse
 import json
+from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
+import sglang
 import torch
 from file_times import engine_start
 from manual import commands
@@ -16,11 +19,13 @@ from sglang.srt.mem_cache.hicache_storage import HiCacheStorageConfig, PoolHitPo
 from sglang.srt.mem_cache.pool_host.mha import MHATokenToKVPoolHost
 from sglang.srt.mem_cache.pool_host.mha_mxfp8 import MHATokenToKVPoolMXFP8Host
 from sglang.srt.mem_cache.storage import StorageBackendFactory
+from sglang.srt.mem_cache.utils import get_storage_hash_str
 from sglang.srt.runtime_context import get_context, override_platform, reset_context
 from sglang.srt.server_args import ServerArgs
+from slow_hashing import held_hashing
 
-from openlake import OpenLakeError
-from openlake.sglang import _SERVER_FIELDS, _VARIABLES
+from openlake import BlockStore, OpenLakeError
+from openlake._kv.sglang_settings import _SERVER_FIELDS, _UPDATE_SOURCES, _VARIABLES
 from openlake.sglang_plugin import _use_local_folders
 
 PAGE_TOKENS = 16
@@ -57,8 +62,9 @@ def documented(cache_url):
 
 
 @pytest.fixture
-def attach(options, documented):
+def attach(options, documented, tmp_path_factory):
     backends = []
+    get_context().set_server_args(ServerArgs(model_path=model_folder(tmp_path_factory.mktemp("model")), device="cpu"))
 
     def attach(layout="page_first", tp_rank=0, is_mla=False, name="dynamic", **extra):
         extra = documented[name] | extra | ({"openlake": documented[name]["openlake"] | options} if name == "dynamic" else {})
@@ -76,6 +82,7 @@ def attach(options, documented):
     yield attach
     for backend in backends:
         backend.close()
+    reset_context()
 
 
 def check_round_trip(first, second, loads_in_part=True):
@@ -113,12 +120,11 @@ def test_pages_are_shared_only_if_their_bytes_are_the_same(attach):
     assert (first.batch_exists(KEYS), attach(is_mla=True, tp_rank=1).batch_exists(KEYS)) == (0, 4)
 
 
-def test_other_weights_and_arguments_miss(attach, tmp_path, request):
+def test_other_weights_and_arguments_miss(attach, tmp_path):
     def server(**arguments):
         get_context().set_server_args(ServerArgs(model_path=model, device="cpu", **arguments))
         return attach()
 
-    request.addfinalizer(reset_context)
     assert [name for name in _SERVER_FIELDS if not hasattr(ServerArgs, name)] == []
     model = model_folder(tmp_path)
     assert server().batch_set_v1(KEYS, slots(0, 4)) == [True] * 4
@@ -129,7 +135,7 @@ def test_other_weights_and_arguments_miss(attach, tmp_path, request):
     assert server().batch_exists(KEYS) == 0
 
 
-def test_weights_that_were_replaced_during_the_start_are_not_shared(attach, tmp_path, request, monkeypatch):
+def test_weights_that_were_replaced_during_the_start_are_not_shared(attach, tmp_path, monkeypatch):
     def scheduler(started_ns):
         monkeypatch.setattr("psutil.Process.create_time", lambda _: started_ns / 1e9)
         get_context().set_server_args(ServerArgs(model_path=str(tmp_path), device="cpu"))
@@ -137,17 +143,59 @@ def test_weights_that_were_replaced_during_the_start_are_not_shared(attach, tmp_
         get_context()._publish_role = "scheduler"
         return attach()
 
-    request.addfinalizer(reset_context)
     model_folder(tmp_path)
     before = engine_start(tmp_path)
     model_folder(tmp_path, weights=b"tuned")
     after = engine_start(tmp_path)
     for started_ns, hits in ((before, 0), (after, 4)):
-        assert scheduler(started_ns).batch_set_v1(KEYS, slots(0, 4)) == [True] * 4
+        assert scheduler(started_ns).batch_set_v1(KEYS, slots(0, 4)) == [hits > 0] * 4
         assert scheduler(after).batch_exists(KEYS) == hits
 
 
-def test_a_server_that_chooses_another_backend_or_packing_misses(attach, tmp_path, request, monkeypatch):
+def test_another_salt_misses(attach, monkeypatch):
+    def keys(salt):
+        return get_storage_hash_str(SimpleNamespace(cache_salt=salt), page_size=PAGE_TOKENS)
+
+    # SGLang would compile this function, which continues a chain of hashes from its seed.
+    monkeypatch.setattr("sglang.srt.mem_cache.utils.get_native_hash", lambda _, seed, size: [(seed or b"").hex() + key for key in KEYS])
+    assert attach().batch_set_v1(keys("a"), slots(0, 4)) == [True] * 4
+    assert [attach().batch_exists(keys(salt)) for salt in ("a", "b", None)] == [4, 0, 0]
+
+
+def test_unidentified_weights_are_not_stored(attach, options, tmp_path):
+    model = model_folder(tmp_path)
+    for arguments in ({"model_path": "org/missing"}, {"model_path": "s3://models/llama"}, {"model_path": model, "load_format": "rdma"}):
+        get_context().set_server_args(ServerArgs(device="cpu", **arguments))
+        backend = attach()
+        assert backend.batch_set_v1(KEYS, slots(0, 4)) == [False] * 4
+        assert backend.batch_set_v2([PoolTransfer(PoolName.SWA, slots(0, 1), keys=KEYS[:1])]) == {"swa": [False]}
+        backend.clear()
+    with BlockStore(**options) as blocks:
+        assert blocks.keys() == []
+
+
+def test_a_server_shares_once_it_has_hashed_its_weights(attach):
+    assert attach().batch_set_v1(KEYS, slots(0, 4)) == [True] * 4
+    with held_hashing() as hashing:
+        backend = attach()
+        assert backend.batch_exists(KEYS) == 0
+        hashing.release()
+        backend._weights.wait()
+    assert backend.batch_exists(KEYS) == 4
+
+
+@pytest.mark.parametrize("source", _UPDATE_SOURCES)
+def test_after_an_update_of_its_weights_a_server_neither_loads_nor_stores(attach, source):
+    # The modules that update weights import the kernels.
+    root = Path(sglang.__file__).parent / "srt"
+    assert any(f'"{source}"' in (root / name).read_text() for name in ("model_executor/model_runner.py", "managers/scheduler.py"))
+    backend = attach()
+    assert backend.batch_set_v1(KEYS[:2], slots(0, 2)) == [True] * 2
+    get_context().override(source, weight_version="2")
+    assert (backend.batch_exists(KEYS), backend.batch_set_v1(KEYS[2:], slots(2, 2))) == (0, [False] * 2)
+
+
+def test_a_server_that_chooses_another_backend_or_packing_misses(attach, tmp_path, monkeypatch):
     def server(capability=(9, 0), **chosen):
         arguments = ServerArgs(model_path=model_folder(tmp_path), device="cpu")
         declare_resolution(arguments, "test", **{"attention_backend": "fa3", **chosen})
@@ -155,8 +203,7 @@ def test_a_server_that_chooses_another_backend_or_packing_misses(attach, tmp_pat
         with override_platform(device_capability=capability):
             return attach()
 
-    request.addfinalizer(reset_context)
-    assert [name for name in _VARIABLES if not hasattr(envs, name)] == []
+    assert [name for name in _VARIABLES if not hasattr(envs, name)] == ["SGLANG_DSA_HIP_DISABLE_PRESHUFFLE"]
     assert server().batch_set_v1(KEYS, slots(0, 4)) == [True] * 4
     assert server().batch_exists(KEYS) == 4
     variants = [{"attention_backend": "triton"}, {"decode_attention_backend": "trtllm_mha"}, {"kv_cache_dtype": "fp8_e4m3"}]
@@ -176,7 +223,7 @@ def test_a_side_pool_in_another_format_misses(attach):
 
 
 @pytest.mark.parametrize("replaced", ["model", "draft"])
-def test_new_weights_at_the_same_url_miss(attach, s3, bucket, replaced, tmp_path, request, monkeypatch):
+def test_new_weights_at_the_same_url_miss(attach, s3, bucket, replaced, tmp_path, monkeypatch):
     def server():
         urls = {"model_path": f"s3://{bucket}/model", "speculative_draft_model_path": f"s3://{bucket}/draft"}
         arguments = ServerArgs(device="cpu", load_format="openlake", **urls)
@@ -184,7 +231,6 @@ def test_new_weights_at_the_same_url_miss(attach, s3, bucket, replaced, tmp_path
         get_context().set_server_args(arguments)
         return attach()
 
-    request.addfinalizer(reset_context)
     monkeypatch.setenv("SGLANG_CACHE_DIR", str(tmp_path))
     monkeypatch.setenv("OPENLAKE_SGLANG_MODELS", "{}")
     for name in ("model", "draft"):
@@ -195,9 +241,9 @@ def test_new_weights_at_the_same_url_miss(attach, s3, bucket, replaced, tmp_path
     assert server().batch_exists(KEYS) == 0
 
 
-def test_another_adapter_or_draft_under_the_same_name_misses(attach, tmp_path, request, monkeypatch):
+def test_another_adapter_or_draft_under_the_same_name_misses(attach, tmp_path, tmp_path_factory, monkeypatch):
     def server(**options):
-        arguments = ServerArgs(model_path="org/model", device="cpu", **options)
+        arguments = ServerArgs(model_path=model, device="cpu", **options)
         check_lora_server_args(arguments)
         get_context().set_server_args(arguments)
         return attach()
@@ -207,9 +253,8 @@ def test_another_adapter_or_draft_under_the_same_name_misses(attach, tmp_path, r
         model_folder(repository / "snapshots" / commit)
         (repository / "refs" / "main").write_text(commit)
 
-    request.addfinalizer(reset_context)
     monkeypatch.setattr("huggingface_hub.constants.HF_HUB_CACHE", str(tmp_path))
-    repository = tmp_path / "models--org--draft"
+    model, repository = model_folder(tmp_path_factory.mktemp("base")), tmp_path / "models--org--draft"
     (repository / "refs").mkdir(parents=True)
     download_draft("a" * 40)
     variants = [{"lora_paths": [f"tuned={model_folder(tmp_path)}"]}, {"speculative_draft_model_path": "org/draft"}]

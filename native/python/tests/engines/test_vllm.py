@@ -19,7 +19,7 @@ from file_times import engine_start
 from local_cluster import ROOT, wait_until
 from machines import check_only_equal_machines_share
 from manual import commands, examples
-from model_configs import VARIANTS, model_folder, vllm_config, without_media_hashes
+from model_configs import CONFIG, VARIANTS, model_folder, vllm_config, without_media_hashes
 from vllm.distributed.kv_transfer.kv_connector.factory import KVConnectorFactory
 from vllm.distributed.kv_transfer.kv_connector.v1 import KVConnectorRole
 from vllm.lora.request import LoRARequest
@@ -29,11 +29,12 @@ from vllm.v1.kv_offload import base, config
 from vllm.v1.kv_offload.base import LookupResult
 from vllm.v1.kv_offload.tiering.spec import TieringOffloadingSpec
 
-from openlake import BlockStore
+from openlake import BlockStore, Client
 from openlake._connector import metrics as connector_metrics
 from openlake._connector.options import parse_options
 from openlake._kv import lora as lora_adapters
 from openlake._kv import vllm_settings as settings
+from openlake._model_mirror import mirror_model
 
 PAGE = "../reference/kv-cache.md"
 TIER = {"type": "OpenLakeTier", "module_path": "openlake.vllm"}
@@ -100,27 +101,32 @@ class Scheduler(contextlib.AbstractContextManager):
             return self.rows()[self.manager.prepare_load(KEYS[:count], self.request).chunk_ids]
 
 
-def check_round_trip(tier):
-    with Scheduler(tier) as first:
+@pytest.fixture
+def engine(tmp_path):
+    return vllm_config(model_folder(tmp_path))
+
+
+def check_round_trip(tier, engine=None):
+    with Scheduler(tier, vllm_config=engine) as first:
         first.store(4)
-    with Scheduler(tier) as second:
+    with Scheduler(tier, vllm_config=engine) as second:
         assert second.hits() == [True] * 4 + [False] * 2
         second.promote(4)
         assert np.array_equal(second.read(4), CHUNKS[:4])
-    with Scheduler(tier, "org/other") as other:
+    with Scheduler(tier, "org/other", engine) as other:
         assert not any(other.hits())
 
 
-def test_another_engine_loads_the_chunks(options, transport):
-    check_round_trip({**TIER, **options, "transport": transport})
+def test_another_engine_loads_the_chunks(options, transport, engine):
+    check_round_trip({**TIER, **options, "transport": transport}, engine)
 
 
-def test_the_command_of_the_manual(cache_url):
+def test_the_command_of_the_manual(cache_url, engine):
     [words] = commands(PAGE, "vllm serve", cache_url)
     extra = vllm.config.KVTransferConfig(**json.loads(words[-1])).kv_connector_extra_config
     assert extra["spec_name"] == TieringOffloadingSpec.__name__
     assert set(extra) <= TieringOffloadingSpec.get_extra_config_keys(extra) | {"spec_name", "block_size"}
-    check_round_trip(extra["secondary_tiers"][0] | {"timeout_seconds": 3600})
+    check_round_trip(extra["secondary_tiers"][0] | {"timeout_seconds": 3600}, engine)
 
 
 def test_the_command_and_the_manifest_of_the_guide_configure_the_connector(cache_url):
@@ -157,7 +163,7 @@ def names_in_connector(cache_url, model_config):
     cache = kv.KVCacheConfig(64, [], [group], global_kv_cache_groups=(group,), pipeline_stages=(stage,))
     connector = KVConnectorFactory.create_connector(engine, KVConnectorRole.SCHEDULER, cache)
     try:
-        return connector.scheduler.manager.secondary_tiers[0]._names(KEYS)
+        return connector.scheduler.manager.secondary_tiers[0]._names(KEYS, "weights")
     finally:
         connector.shutdown()
 
@@ -178,18 +184,56 @@ def hit_count(options, **changes):
         return sum(scheduler.hits())
 
 
-def test_another_layout_misses(options):
-    with Scheduler(TIER | options, kv_cache_layout="LBHNC") as first:
-        first.store(4)
-    assert [hit_count(options, kv_cache_layout=layout) for layout in ("LBHNC", "LBNHC")] == [4, 0]
+def stored_count(options):
+    with BlockStore(**options) as blocks:
+        return len(blocks.keys())
 
 
-def test_other_weights_at_the_same_path_miss(options, tmp_path):
-    model = model_folder(tmp_path)
-    with Scheduler(TIER | options, model) as first:
+def test_another_layout_misses(options, engine):
+    with Scheduler(TIER | options, vllm_config=engine, kv_cache_layout="LBHNC") as first:
         first.store(4)
-    assert hit_count(options, model=model) == 4
-    assert hit_count(options, model=model_folder(tmp_path, weights=b"tuned")) == 0
+    assert [hit_count(options, vllm_config=engine, kv_cache_layout=layout) for layout in ("LBHNC", "LBNHC")] == [4, 0]
+
+
+def test_other_weights_at_the_same_path_miss(options, engine, tmp_path):
+    with Scheduler(TIER | options, vllm_config=engine) as first:
+        first.store(4)
+    assert hit_count(options, vllm_config=engine) == 4
+    model_folder(tmp_path, weights=b"tuned")
+    assert hit_count(options, vllm_config=engine) == 0
+
+
+def test_unidentified_weights_are_not_stored(options, tmp_path):
+    trained, with_adapters = (vllm_config(model_folder(tmp_path)) for _ in range(2))
+    trained.weight_transfer_config, with_adapters.lora_config = object(), vllm.config.LoRAConfig()
+    # With adapters, the tier must find the request.
+    for engine in (None, trained, with_adapters, vllm_config(str(tmp_path), load_format="tensorizer")):
+        with Scheduler(TIER | options, vllm_config=engine) as scheduler:
+            scheduler.store(4)
+    assert stored_count(options) == 0
+
+
+def test_nothing_is_stored_after_a_reset(options, engine):
+    with Scheduler(TIER | options, vllm_config=engine) as scheduler:
+        scheduler.manager.reset_cache()
+        scheduler.manager.on_new_request(scheduler.request)
+        scheduler.store(4)
+    assert stored_count(options) == 0
+
+
+@pytest.mark.parametrize("is_replaced", [False, True])
+def test_a_model_that_was_replaced_in_its_bucket_during_the_start_is_not_stored(options, s3, bucket, tmp_path, is_replaced):
+    for name, content in (("config.json", json.dumps(CONFIG)), ("model.safetensors", "base")):
+        s3.put_object(Bucket=bucket, Key=name, Body=content)
+    with Client("http") as client:
+        folder = mirror_model(client, f"s3://{bucket}/", str(tmp_path))
+    engine = vllm_config(folder, load_format="openlake")
+    engine.load_config.model_loader_extra_config["prefixes"] = {folder: f"s3://{bucket}/"}
+    if is_replaced:
+        s3.put_object(Bucket=bucket, Key="model.safetensors", Body="tuned")
+    with Scheduler(TIER | options, vllm_config=engine) as scheduler:
+        scheduler.store(4)
+    assert stored_count(options) == (0 if is_replaced else 4)
 
 
 @pytest.mark.parametrize("replaced", ["model", "draft"])
@@ -211,16 +255,21 @@ def test_weights_that_were_replaced_during_the_start_are_not_shared(options, tmp
         assert hit_count(options, vllm_config=configured()) == hits
 
 
-def test_other_weights_of_an_adapter_at_the_same_path_miss(options, tmp_path):
-    request = SimpleNamespace(request_id="request", lora_request=LoRARequest("tuned", 1, model_folder(tmp_path)))
-    with Scheduler(TIER | options, request=request) as first:
+def test_other_weights_of_an_adapter_at_the_same_path_miss_and_are_not_stored(options, engine, tmp_path):
+    (folder := tmp_path / "checkpoint").mkdir()
+    request = SimpleNamespace(request_id="request", lora_request=LoRARequest("tuned", 1, model_folder(folder)))
+    with Scheduler(TIER | options, vllm_config=engine, request=request) as first:
         first.store(4)
-    with Scheduler(TIER | options, request=request) as second:
+    with Scheduler(TIER | options, vllm_config=engine, request=request) as second:
         assert sum(second.hits()) == 4
         second.promote(4)
         assert np.array_equal(second.read(4), CHUNKS[:4])
-    model_folder(tmp_path, weights=b"tuned")
-    assert hit_count(options, request=request) == 0
+        model_folder(folder, weights=b"tuned")
+    assert hit_count(options, vllm_config=engine, request=request) == 0
+    with Scheduler(TIER | options, vllm_config=engine, request=request) as overtaken:
+        model_folder(folder, weights=b"tuned again")
+        overtaken.store(4)
+    assert stored_count(options) == 4
 
 
 def test_media_that_vllm_numbers_instead_of_hashing_miss(options, tmp_path):
@@ -230,6 +279,7 @@ def test_media_that_vllm_numbers_instead_of_hashing_miss(options, tmp_path):
         with Scheduler(TIER | options, vllm_config=engine, request=request) as first:
             first.store(4)
     assert [hit_count(options, vllm_config=engine, request=request) for request in (image, text)] == [0, 4]
+    assert stored_count(options) == 4
 
 
 def test_bidirectional_attention_misses(options, tmp_path):
@@ -277,9 +327,9 @@ def test_vllm_has_the_settings_that_the_keys_cover():
     assert [name for kind, names in sections.items() for name in names if name not in kind.__dataclass_fields__] == []
 
 
-def test_a_declined_store_fails_its_job(options, declining_url, monkeypatch):
+def test_a_declined_store_fails_its_job(options, declining_url, engine, monkeypatch):
     monkeypatch.setattr("test_vllm.CHUNK_BYTES", 2 * CHUNK_BYTES)
-    with Scheduler(TIER | options | {"url": declining_url}) as scheduler:
+    with Scheduler(TIER | options | {"url": declining_url}, vllm_config=engine) as scheduler:
         [tier] = scheduler.manager.secondary_tiers
         with scheduler.manager.lock:
             tier.submit_store(SimpleNamespace(job_id=1, req_context=scheduler.request, keys=KEYS[:1], chunk_ids=[0]))
@@ -289,10 +339,10 @@ def test_a_declined_store_fails_its_job(options, declining_url, monkeypatch):
             pickle.dumps(tier)
 
 
-def test_a_chunk_that_is_evicted_after_its_lookup_becomes_a_miss(options):
-    with Scheduler(TIER | options) as first:
+def test_a_chunk_that_is_evicted_after_its_lookup_becomes_a_miss(options, engine):
+    with Scheduler(TIER | options, vllm_config=engine) as first:
         first.store(4)
-    with Scheduler(TIER | options) as second, BlockStore(**options) as blocks:
+    with Scheduler(TIER | options, vllm_config=engine) as second, BlockStore(**options) as blocks:
         assert sum(second.hits()) == 4
         assert blocks.delete([key for key in blocks.keys() if base.get_offload_block_hash(KEYS[3]).hex() in key]) == [True]
         second.promote(4)

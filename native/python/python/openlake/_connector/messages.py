@@ -8,6 +8,8 @@ from typing import NamedTuple
 
 from vllm.distributed.kv_transfer.kv_connector.v1.base import KVConnectorHandshakeMetadata, KVConnectorMetadata, KVConnectorWorkerMetadata
 
+from .._kv.weights import Identity
+
 
 class Load(NamedTuple):
     """Consecutive blocks of a request. They begin `skipped_blocks` into the first chunk."""
@@ -39,6 +41,7 @@ class Rank(KVConnectorHandshakeMetadata):
     # The same for the ranks of a group.
     prefix: str
     chunk_blocks: int
+    weights: Identity
 
     def object_name(self, key: str) -> str:
         return f"{self.prefix}/{key}"
@@ -51,8 +54,6 @@ class Step(KVConnectorMetadata):
     cancelled_ids: list[str] = field(default_factory=list)
     loads: list[Load] = field(default_factory=list)
     saves: list[Save] = field(default_factory=list)
-    # Part of all keys of the step. It changes whenever the weights may have.
-    generation: str = ""
 
 
 @dataclass
@@ -61,7 +62,8 @@ class Report(KVConnectorWorkerMetadata):
 
     # The chunks that they have stored or given up.
     ended_saves: int
-    has_reloaded_weights: bool
+    # By the number of each rank whose weights are being hashed, or whose identity is new.
+    weights: dict[int, Identity]
 
     def aggregate(self, other: "Report") -> "Report":
-        return Report(self.ended_saves + other.ended_saves, self.has_reloaded_weights or other.has_reloaded_weights)
+        return Report(self.ended_saves + other.ended_saves, self.weights | other.weights)

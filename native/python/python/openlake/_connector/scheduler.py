@@ -2,7 +2,6 @@
 
 import logging
 import time
-import uuid
 from collections.abc import Collection, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass
@@ -12,6 +11,7 @@ from .._kv.blocks import BlockStore
 from .._kv.fingerprint import fingerprint
 from .._kv.lora import LoraAdapters
 from .._kv.vllm_settings import identifies_media
+from .._kv.weights import Identity, warn_unshared
 from . import plan, refusals
 from .messages import Rank, Report, Save, Step
 from .metrics import Recorder
@@ -26,6 +26,8 @@ _MAX_REMEMBERED_SAVES = 65536
 
 @dataclass
 class _Lookup:
+    # None if the weights are unidentified. There are then no keys.
+    scope: str | None
     keys: list[str]
     reply: "Future[list[bool]]"
     started_at: float
@@ -39,7 +41,7 @@ class _Lookup:
 @dataclass
 class _Tracked:
     request: Any
-    adapter: str
+    added_at: float
     lookup: _Lookup | None = None
     local_tokens: int = 0
     # Where its load ends, from the start of the load until the request runs.
@@ -61,7 +63,12 @@ class SchedulerSide:
         self._loading: dict[str, set[str]] = {}
         self._step = Step()
         self._saved_at: dict[str, float] = {}
-        self._generation = ""
+        # By the number of each rank.
+        self._weights: dict[int, Identity] = {}
+        self._weights_reported_at = 0.0
+        self._is_reset = False
+        # The part of all keys that stands for the engine. None while its weights are unidentified.
+        self._engine: str | None = None
         self.pending_saves = 0
         self._identifies_media = identifies_media(config)
         if not self._identifies_media:
@@ -77,15 +84,13 @@ class SchedulerSide:
         self._groups, pool = plan.group_ranks(ranks), self._manager.block_pool
         # One of each group, which names its objects.
         self._ranks = [group[0] for group in self._groups]
-        # The values of a rank also depend on the weights of the others, whose machines may have other files.
-        self._engine = fingerprint([rank.prefix for rank in self._ranks])
+        self._update_weights({rank.number: rank.weights for rank in ranks})
         self._geometry = plan.Geometry(pool.hash_block_size, self._ranks[0].chunk_blocks, pool.null_block.block_id)
 
     def add(self, request: Any) -> None:
         if request.mm_features and not self._identifies_media:
             return
-        adapter = "" if request.lora_request is None else self._adapters.digest(request.lora_request)
-        tracked = self._requests[request.request_id] = _Tracked(request, adapter)
+        tracked = self._requests[request.request_id] = _Tracked(request, time.monotonic())
         # Now, so that the reply is usually there when the request has its turn.
         tracked.lookup = self._start_lookup(tracked)
 
@@ -95,6 +100,8 @@ class SchedulerSide:
         # With a promise, its load has just failed. Another attempt could fail in the same way, forever.
         if tracked is None or tracked.promised_tokens:
             return 0
+        if self._awaits_report(tracked):
+            return None
         if tracked.lookup is None or tracked.lookup.is_used:
             tracked.lookup = self._start_lookup(tracked)
         if not plan.loadable_tokens(self._geometry, [True] * len(tracked.lookup.keys), local_tokens, request.num_tokens):
@@ -132,16 +139,15 @@ class SchedulerSide:
     def finish_step(self, scheduled_tokens: Mapping[str, int]) -> Step:
         for request_id, count in scheduled_tokens.items() if self._may_save else ():
             if (tracked := self._requests.get(request_id)) is not None and tracked.lookup is not None:
-                self._step.saves += self._saves(request_id, tracked.lookup, tracked.request.num_computed_tokens + count)
+                self._step.saves += self._saves(tracked.request, tracked.lookup, tracked.request.num_computed_tokens + count)
         step, self._step = self._step, Step()
-        step.generation = self._generation
         self.pending_saves += sum(len(save.uploaders) for save in step.saves)
         return step
 
     def receive(self, report: Report) -> None:
         self.pending_saves -= report.ended_saves
-        if report.has_reloaded_weights:
-            self.reset("the weights were reloaded")
+        if report.weights:
+            self._update_weights(report.weights)
 
     def remove(self, request_id: str) -> None:
         if (tracked := self._requests.pop(request_id, None)) is None:
@@ -153,23 +159,44 @@ class SchedulerSide:
 
     def reset(self, cause: str) -> None:
         """The weights may have changed, and vLLM does not say to what. Other replicas still need the bucket's chunks."""
-        _log.warning("%s, so this engine shares no chunks with others until it restarts", cause)
-        self._generation = uuid.uuid4().hex
-        for tracked in self._requests.values():
-            tracked.lookup = None
+        if not self._is_reset:
+            warn_unshared(cause)
+        self._is_reset = True
+        self._update_weights({})
 
     def close(self) -> None:
         self._lookups.shutdown(cancel_futures=True)
+
+    def _update_weights(self, reported: Mapping[int, Identity]) -> None:
+        self._weights.update(reported)
+        self._weights_reported_at = time.monotonic()
+        # The values of a rank also depend on the weights of the others, whose machines may have other files.
+        digests = [self._weights[number].digest for number in sorted(self._weights)]
+        engine = None if self._is_reset or None in digests else fingerprint([[rank.prefix for rank in self._ranks], digests])
+        if engine != self._engine:
+            self._engine = engine
+            for tracked in self._requests.values():
+                tracked.lookup = None
+
+    def _awaits_report(self, tracked: _Tracked) -> bool:
+        """Workers report only in a step, so an idle engine has not heard that they have hashed the weights."""
+        if self._weights_reported_at >= tracked.added_at or not any(each.is_pending for each in self._weights.values()):
+            return False
+        return time.monotonic() - tracked.added_at < self._options.lookup_timeout_seconds
+
+    def _scope(self, request: Any) -> str | None:
+        adapter = None if self._engine is None else self._adapters.digest(request.lora_request)
+        return None if adapter is None else f"{self._engine}/{adapter}"
 
     def _is_being_loaded(self, key: str) -> bool:
         return bool(self._config.cache_config.enable_prefix_caching) and any(key in keys for keys in self._loading.values())
 
     def _start_lookup(self, tracked: _Tracked) -> _Lookup:
-        request, scope = tracked.request, f"{self._engine}/{self._generation}/{tracked.adapter}"
-        keys = plan.chunk_keys(self._geometry, scope, request.block_hashes, request.num_prompt_tokens)
+        request, scope = tracked.request, self._scope(tracked.request)
+        keys = [] if scope is None else plan.chunk_keys(self._geometry, scope, request.block_hashes, request.num_prompt_tokens)
         if not keys:
-            return _Lookup(keys, Future(), time.monotonic(), present=[])
-        return _Lookup(keys, self._lookups.submit(self._exist_for_all_ranks, keys), time.monotonic())
+            return _Lookup(scope, keys, Future(), time.monotonic(), present=[])
+        return _Lookup(scope, keys, self._lookups.submit(self._exist_for_all_ranks, keys), time.monotonic())
 
     def _exist_for_all_ranks(self, keys: list[str]) -> list[bool]:
         """Runs in another thread. Empty if the bucket is unreachable or refuses."""
@@ -192,7 +219,7 @@ class SchedulerSide:
             self._recorder.add(len(lookup.keys), "chunks", "lookup", "failed" if is_done else "timeout")
         return lookup.present
 
-    def _saves(self, request_id: str, lookup: _Lookup, computed_tokens: int) -> list[Save]:
+    def _saves(self, request: Any, lookup: _Lookup, computed_tokens: int) -> list[Save]:
         """The chunks that are complete after this step and that the bucket lacks, including those from the engine's own cache."""
         end = min(computed_tokens // self._geometry.chunk_tokens, len(lookup.keys))
         if end <= lookup.next_chunk or (present := self._poll(lookup)) is None:
@@ -200,9 +227,11 @@ class SchedulerSide:
         # Requests that arrive together with the same prefix all miss it, and one save is enough.
         chunks = [index for index in range(lookup.next_chunk, end) if not present[index] and not self._is_saved_since(lookup, index)]
         lookup.next_chunk = end
-        if not chunks:
+        # The adapter may have been replaced while the request waited.
+        if not chunks or self._scope(request) != lookup.scope:
             return []
-        saves = plan.plan_saves(self._geometry, self._groups, lookup.keys, present, self._manager.get_block_ids(request_id)[0], chunks)
+        table = self._manager.get_block_ids(request.request_id)[0]
+        saves = plan.plan_saves(self._geometry, self._groups, lookup.keys, present, table, chunks)
         if len(self._saved_at) >= _MAX_REMEMBERED_SAVES:
             self._saved_at.clear()
         self._saved_at.update(dict.fromkeys((save.key for save in saves), time.monotonic()))

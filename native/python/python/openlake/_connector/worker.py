@@ -12,7 +12,8 @@ import torch
 
 from .._kv.blocks import BlockStore, leading_hits
 from .._kv.fingerprint import fields_of, fingerprint
-from .._kv.vllm_settings import describe_worker
+from .._kv.vllm_settings import describe_worker, engine_weights
+from .._kv.weights import Identity
 from .._threads import thread_initializer
 from . import plan, refusals
 from .messages import Load, Rank, Report, Save, Step
@@ -25,7 +26,7 @@ from .replicas import count_replicas
 _log = logging.getLogger("openlake")
 
 # Of the keys and the objects. Engines with different formats share nothing.
-_FORMAT = 2
+_FORMAT = 3
 # Of one staging buffer, unless a chunk is larger.
 _MAX_BATCH_BYTES = 128 << 20
 # In each direction. They only wait for the threads of BlockStore.
@@ -78,6 +79,10 @@ class WorkerSide:
         self._ended_loads = EndedLoads()
         self._ended_saves = 0
         self._reloads = ReloadWatch([])
+        # Now, so that the hashing overlaps the warm-up.
+        self._weights = engine_weights(config)
+        # What the scheduler knows. None before the handshake.
+        self._reported_weights: Identity | None = None
 
     def register(self, layers: Mapping[str, torch.Tensor], block_count: int) -> None:
         self._cache = PagedCache(layers, block_count)
@@ -105,11 +110,12 @@ class WorkerSide:
         replicas = count_replicas(self._config, cache_config, [layers.get(name) for name in self._layouts])
         first_of_group = number - number % replicas
         prefix = fingerprint([_FORMAT, describe_worker(self._config), first_of_group, self._chunk_blocks, self._layouts, backends])
-        self._rank = Rank(number, prefix, self._chunk_blocks)
+        self._rank = Rank(number, prefix, self._chunk_blocks, self._weights.identity())
+        self._reported_weights = self._rank.weights
         return self._rank
 
     def start_loads(self, step: Step) -> None:
-        is_stale = self._reloads.is_stale(step.generation)
+        is_stale = self._is_stale()
         for request_id in step.cancelled_ids:
             if request_id in self._loading:
                 self._end_load(self._loading[request_id], "cancelled")
@@ -137,7 +143,7 @@ class WorkerSide:
             return
         pending = {key for transfer in self._saving for key in transfer.keys}
         wanted = [save for save in saves if save.key not in pending]
-        may_save = self._store.is_available() and not self._reloads.is_stale(step.generation)
+        may_save = self._store.is_available() and not self._is_stale()
         room = self._max_save_chunks - sum(len(transfer.keys) for transfer in self._saving) if may_save else 0
         admitted, started = wanted[:room], 0
         try:
@@ -149,13 +155,21 @@ class WorkerSide:
         self._ended_saves += len(saves) - started
 
     def take_report(self) -> Report | None:
-        report = Report(self._ended_saves, self._reloads.take_reload())
-        self._ended_saves = 0
-        return report if report.ended_saves or report.has_reloaded_weights else None
+        report, self._ended_saves = Report(self._ended_saves, {}), 0
+        identity = self._weights.identity()
+        if self._reported_weights is not None and (identity.is_pending or identity != self._reported_weights):
+            report.weights[self._rank.number] = self._reported_weights = identity
+        return report if report.ended_saves or report.weights else None
 
     def close(self) -> None:
         self._downloads.shutdown(cancel_futures=True)
         self._uploads.shutdown()
+
+    def _is_stale(self) -> bool:
+        """The scheduler plans steps for the old weights until it has the report of a reload."""
+        if is_stale := self._reloads.has_reloaded():
+            self._weights.forget("the weights were reloaded")
+        return is_stale
 
     def _receive(self, loading: _Loading) -> str | None:
         """Writes the batches that have arrived, in order. Returns the result of the load, or None if it continues."""

@@ -2,12 +2,15 @@
 
 import importlib.util
 import inspect
+import os
 import sys
 from collections.abc import Iterator, Mapping
 from typing import Any
 
 from .._internals import check
-from .fingerprint import describe_model, fields_of
+from .fingerprint import fields_of
+from .weight_files import UnidentifiedWeights, WeightFiles, check_bucket, find_model
+from .weights import EngineWeights
 
 # Some models choose their RoPE factors by `max_model_len`.
 _MODEL_FIELDS = (
@@ -58,6 +61,11 @@ _CHOICE_VARIABLES = (
 )
 _KERNEL_PACKAGES = ("aiter", "flashinfer")
 
+# These read the same files of the model's folder.
+_DEFAULT_FORMATS = ("auto", "hf", "fastsafetensors", "instanttensor", "openlake", "runai_streamer", "safetensors")
+# These choose other files of that folder, or none. Any further format may get its weights elsewhere.
+_OTHER_FORMATS = ("bitsandbytes", "dummy", "gguf", "mistral", "npcache", "pt", "runai_streamer_sharded", "sharded_state")
+
 
 def _variables_of_callers() -> Iterator[Mapping[str, Any]]:
     frame = inspect.currentframe()
@@ -70,8 +78,7 @@ def _variables_of_callers() -> Iterator[Mapping[str, Any]]:
 def calling_config() -> Any:
     """The VllmConfig of the engine that is creating an adapter, or None.
 
-    Neither vLLM nor LMCache passes it to a storage plug-in, and vLLM sets no current configuration in its scheduler. Their connectors,
-    which are on the call stack, have it.
+    vLLM does not pass it to a tier, and sets no current configuration in its scheduler. Its connector, which is on the call stack, has it.
     """
     check("vllm")
     for variables in _variables_of_callers():
@@ -101,12 +108,13 @@ def models_of(config: Any) -> list[Any]:
 
 
 def describe_engine(config: Any) -> dict[str, object]:
-    """All but the parallelism, across which some layouts can be shared."""
+    """All but the weights, and the parallelism, across which some layouts can be shared."""
+    load_format = config.load_config.load_format
     return {
         # A release may arrange a block differently under the same name of a layout.
         "version": getattr(sys.modules.get("vllm"), "__version__", None),
-        "models": [_describe_model(model, _started_ns(config)) for model in models_of(config)],
-        "has_random_weights": config.load_config.load_format == "dummy",
+        "models": [_describe_model(model) for model in models_of(config)],
+        "load_format": None if load_format in _DEFAULT_FORMATS else load_format,
         **{section: fields_of(getattr(config, section, None), names) for section, names in _FIELDS.items()},
     }
 
@@ -132,7 +140,7 @@ def describe_backend_choice(config: Any) -> dict[str, object]:
 
 
 def describe_worker(config: Any) -> dict[str, object]:
-    """For LMCache, whose keys have only the number of workers, and whose chunks hold the part of one."""
+    """For chunks that hold the part of one worker."""
     return {
         **describe_engine(config),
         **fields_of(config.parallel_config, _PARALLEL_FIELDS),
@@ -141,15 +149,46 @@ def describe_worker(config: Any) -> dict[str, object]:
     }
 
 
-def _started_ns(config: Any) -> int | None:
+def engine_weights(config: Any) -> EngineWeights:
+    """Starts to hash the model and its draft model, as this machine sees them."""
+    return EngineWeights(lambda: _find_weights(config), start_time_ns(config))
+
+
+def _find_weights(config: Any) -> list[WeightFiles]:
+    if config is None:
+        raise UnidentifiedWeights("vLLM's configuration was not found")
+    if getattr(config, "weight_transfer_config", None) is not None:
+        raise UnidentifiedWeights("weight_transfer_config is set, with which a trainer replaces the weights")
+    draft_loading = getattr(config.speculative_config, "draft_load_config", None) or config.load_config
+    pairs = zip(models_of(config), (config.load_config, draft_loading), strict=False)
+    return [_find_model(model, loading, start_time_ns(config)) for model, loading in pairs]
+
+
+def _find_model(model: Any, loading: Any, started_ns: int | None) -> WeightFiles:
+    if loading.load_format not in (*_DEFAULT_FORMATS, *_OTHER_FORMATS):
+        raise UnidentifiedWeights(f"load_format is {loading.load_format!r}, whose weights need not be the files of {model.model}")
+    if "://" in (name := model.model_weights or model.model):
+        raise UnidentifiedWeights(f"the weights at {name} have no known version without --load-format openlake")
+    if loading.load_format == "openlake" and (prefix := loading.model_loader_extra_config.get("prefixes", {}).get(name)):
+        check_bucket(prefix, name)
+    is_random = loading.load_format == "dummy"
+    return find_model(name, started_ns, revision=model.revision, download_dir=loading.download_dir, is_random=is_random)
+
+
+def start_time_ns(config: Any) -> int | None:
     """vLLM names an engine after the time at which it was configured, before any worker exists. It may append a data-parallel rank."""
-    digits = str(config.instance_id).partition("_")[0]
+    digits = str(getattr(config, "instance_id", "")).partition("_")[0]
     return int(digits) if digits.isdigit() else None
 
 
-def _describe_model(model: Any, started_ns: int | None) -> dict[str, object]:
+def _describe_model(model: Any) -> dict[str, object]:
+    config = model.hf_config.to_dict()
+    config.pop("transformers_version", None)
     return {
-        **describe_model(model.model, model.hf_config, model.revision, started_ns),
+        "name": model.model,
+        # The weights of a repository have its commit, whichever name led to it.
+        "revision": model.revision if os.path.exists(model.model) else None,
+        "config": config,
         **fields_of(model, _MODEL_FIELDS),
         **fields_of(model.multimodal_config, _MULTIMODAL_FIELDS),
     }
