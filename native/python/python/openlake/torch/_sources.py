@@ -6,7 +6,7 @@ import os
 from collections.abc import Callable, Iterator
 from typing import IO
 
-from .. import Client
+from .. import Client, ObjectInfo
 from ._host_files import host_file
 from ._listing import Entry, Listing, encode
 from ._process import client_or_default, error_code, known_ranks
@@ -15,9 +15,20 @@ from ._relay import store_address, write_once
 _COPIED_BYTES = 16 << 20
 
 
+def _objects(client: Client, prefix: str) -> Iterator[ObjectInfo]:
+    listing = client.list(prefix)
+    try:
+        first = list(itertools.islice(listing, 1))
+    except PermissionError:
+        # The grant of a folder allows only prefixes with its final slash.
+        if prefix.endswith("/") or not (first := list(itertools.islice(listing := client.list(f"{prefix}/"), 1))):
+            raise
+    return itertools.chain(first, listing)
+
+
 def _listed(client: Client, prefix: str) -> Iterator[Entry]:
     # Consoles and file system gateways create an empty object for each folder.
-    return ((info.url, info.size) for info in client.list(prefix) if info.size > 0 or not info.url.endswith("/"))
+    return ((info.url, info.size) for info in _objects(client, prefix) if info.size > 0 or not info.url.endswith("/"))
 
 
 def _spooled(identity: object, write: Callable[[IO[bytes]], None], name: str = "the listing") -> Listing:
