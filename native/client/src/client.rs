@@ -6,6 +6,7 @@ use crate::cluster::Cluster;
 use crate::config::{Config, Credentials};
 use crate::custom::{self, Custom, Pairs, Reply};
 use crate::discovery;
+use crate::download::Sink;
 use crate::error::{Error, Result};
 use crate::list::{Listing, Page, list_page};
 use crate::object::{Allocator, Location, ObjectInfo};
@@ -13,9 +14,10 @@ use crate::request::Request;
 use crate::session::Session;
 use crate::stats::{Stats, reason::NETWORK_NOT_TRUSTED};
 use crate::transports::unavailable;
-use crate::write::Existing;
+use crate::write::{Existing, NewObject};
 use crate::{many, rdma, read, write};
 use openlake_arena::{Buffer, BufferMut, Fence, Gpu};
+use std::ops::Range;
 use std::sync::Arc;
 
 /// Threads may share a client. A forked child must create its own, and may drop the inherited one.
@@ -133,6 +135,36 @@ impl Client {
         ranges.iter().try_for_each(|(offset, _)| check_offset(*offset))?;
         await_gpu(call, ranges.iter().map(|(_, memory)| memory.shared()))?;
         self.run(call, location, |session| read::get_ranges(session, call, location, version, ranges))
+    }
+
+    /// Passes a range of `version` through `window` to `sink`, and returns its CRC. It uses one thread, and no RDMA.
+    pub fn read_through(
+        &self,
+        call: &Call<'_>,
+        (url, version): (&str, &ObjectInfo),
+        range: Range<u64>,
+        window: &mut [u8],
+        sink: Sink<'_>,
+    ) -> Result<u64> {
+        let location = Location::of_object(url)?;
+        check_header("etag", &version.etag)?;
+        if window.is_empty() || range.is_empty() || range.end > version.size {
+            let (window_bytes, size) = (window.len(), version.size);
+            return Err(Error::invalid(format!(
+                "the range is {range:?} and the window has {window_bytes} bytes, expected a range within {size} bytes, and neither empty"
+            )));
+        }
+        self.run(call, location, |session| {
+            read::read_through(session, call, (location, version), range, window, sink)
+        })
+    }
+
+    /// Stores small objects in parallel. `None`: it was not sent, because another one had failed.
+    pub fn put_many(&self, call: &Call<'_>, objects: &[NewObject<'_>]) -> Result<Vec<Option<Result<ObjectInfo>>>> {
+        discovery::features(&self.session, call)?;
+        write::put_many(&self.session, call, objects, |call, object| {
+            self.put(call, object.url, &[Buffer::Host(object.bytes)], Existing::Replace, object.headers)
+        })
     }
 
     /// Stores the concatenation of `slices`. `headers` describe the object, as `content-type` does.

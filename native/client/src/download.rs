@@ -37,7 +37,7 @@ pub(crate) struct Downloaded {
     pub(crate) info: ObjectInfo,
     /// Less than the piece's length if the object ends before.
     pub(crate) length: u64,
-    /// Valid if the source `is_combined`.
+    /// Valid if the source `is_combined`, or the bytes went to a sink.
     pub(crate) crc64: u64,
 }
 
@@ -53,6 +53,9 @@ enum Received {
     },
 }
 
+/// Takes bytes of an object and their offset in it. A retry passes the same offsets again, and only the last bytes are verified.
+pub type Sink<'a> = &'a dyn Fn(u64, &[u8]) -> Result<()>;
+
 /// Where the bytes of a piece go, and whether they may come from their holders.
 struct Reception<'a, 'memory> {
     piece: &'a mut Piece<'memory>,
@@ -60,6 +63,8 @@ struct Reception<'a, 'memory> {
     offers_direct: bool,
     /// Why they do not come by RDMA.
     reason: Reason,
+    /// With it, the memory of the piece is only a window, which is filled and emptied until the piece has passed.
+    sink: Option<Sink<'a>>,
 }
 
 /// Reads one piece.
@@ -68,13 +73,32 @@ pub(crate) fn download(session: &Arc<Session>, call: &Call<'_>, source: Source<'
         (Outcome::Moved(downloaded), _) | (_, Some(Received::Bytes(downloaded))) => return Ok(downloaded),
         (Outcome::Fallback(reason), salvaged) => (reason, salvaged),
     };
-    let has_batches = discovery::features(session, call)?.batch;
     let mut reception = Reception::new(call, piece, reason);
     match salvaged.map(|maps| reception.complete(session, maps)) {
         Some(Err(error)) if error.kind == Kind::Declined => {}
         Some(result) => return result,
         None => {}
     }
+    download_by_tcp(session, source, reception)
+}
+
+/// Reads a piece that is longer than its memory, which RDMA cannot do.
+pub(crate) fn download_through(
+    session: &Arc<Session>,
+    call: &Call<'_>,
+    source: Source<'_>,
+    piece: &mut Piece<'_>,
+    sink: Sink<'_>,
+) -> Result<Downloaded> {
+    let reason = session.transports.reason_without_attempt(&session.config, piece.length);
+    let mut reception = Reception::new(call, piece, reason);
+    reception.sink = Some(sink);
+    download_by_tcp(session, source, reception)
+}
+
+fn download_by_tcp(session: &Arc<Session>, source: Source<'_>, mut reception: Reception<'_, '_>) -> Result<Downloaded> {
+    let call = reception.call;
+    let has_batches = discovery::features(session, call)?.batch;
     let is_offered = direct::is_offered_for(session, call, Direction::Read, reception.piece.length)?;
     direct::with_fallback(session, Direction::Read, is_offered, |offers_direct| {
         reception.offers_direct = offers_direct;
@@ -262,6 +286,7 @@ impl<'a, 'memory> Reception<'a, 'memory> {
             offers_direct: false,
             piece,
             reason,
+            sink: None,
         }
     }
 
@@ -275,11 +300,11 @@ impl<'a, 'memory> Reception<'a, 'memory> {
         self.note_relayed(session, length);
         let mut verifier = Verifier::new(&response.head, length == info.size && !source.is_combined);
         let mut crc = Crc64::new();
+        let needs_crc = source.is_combined || self.sink.is_some();
         let mut digest = |bytes: &[u8]| {
-            if source.is_combined {
-                crc.update(bytes)
-            } else {
-                verifier.update(bytes)
+            verifier.update(bytes);
+            if needs_crc {
+                crc.update(bytes);
             }
         };
         self.receive(length, &mut |slice| response.fill(slice, &mut digest).map(|()| slice.len()))?;
@@ -327,6 +352,9 @@ impl<'a, 'memory> Reception<'a, 'memory> {
 
     /// Passes the memory for the first `length` bytes of the piece to `fill`, in order.
     fn receive(&mut self, length: u64, fill: Fill<'_, Error>) -> Result<()> {
+        if let Some(sink) = self.sink {
+            return self.piece.pass_through(length, fill, sink);
+        }
         if let Some(gpu) = self.piece.gpu() {
             return engine::receive(gpu, length as usize, self.piece.targets(), fill, &|| self.call.check());
         }

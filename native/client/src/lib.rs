@@ -5,6 +5,7 @@
 //!
 //! ```text
 //! client                         the public operations
+//!   digests                      the MD5 of many files, for a comparison with their ETags
 //!   custom                       requests that the caller composes
 //!   read, write, many, list      split an operation into requests
 //!     download, upload           move the bytes of one range or part: the place where a transport is chosen
@@ -36,6 +37,7 @@ mod config;
 mod connection;
 mod custom;
 mod descriptors;
+mod digests;
 mod direct;
 mod discovery;
 mod download;
@@ -67,6 +69,8 @@ pub use client::Client;
 pub use cluster::{Cluster, ClusterIdentity};
 pub use config::{Config, Credentials, Endpoint, Transport};
 pub use custom::{Custom, Pairs, Reply};
+pub use digests::md5_of_each;
+pub use download::Sink;
 pub use error::{Error, Kind, Result};
 pub use list::{Listing, Page};
 pub use object::{Allocator, ObjectInfo};
@@ -77,4 +81,4 @@ pub use openlake_arena::{
 pub use openlake_checksum::{combine as combine_crc64, crc64};
 pub use openlake_tls::CaBundle;
 pub use stats::{Fallbacks, NodeStats, Stats};
-pub use write::Existing;
+pub use write::{Existing, NewObject};

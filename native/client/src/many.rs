@@ -54,7 +54,7 @@ fn key_lines(locations: &[Location<'_>]) -> String {
 }
 
 /// Whether all other keys would fail in the same way, each after its own retries.
-fn ends_operation(error: &Error) -> bool {
+pub(crate) fn ends_operation(error: &Error) -> bool {
     matches!(error.kind, Kind::Cancelled | Kind::Unreachable | Kind::TimedOut | Kind::Tls)
 }
 

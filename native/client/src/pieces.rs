@@ -55,6 +55,21 @@ impl Piece<'_> {
         targets
     }
 
+    /// Fills its only buffer again and again with the first `length` bytes, and passes each filling to `sink` with its offset.
+    pub(crate) fn pass_through<E>(&mut self, length: u64, fill: Fill<'_, E>, sink: &dyn Fn(u64, &[u8]) -> Result<(), E>) -> Result<(), E> {
+        let [Segment::Fill(BufferMut::Host(window))] = self.segments.as_mut_slice() else {
+            unreachable!("a window is one buffer in host memory")
+        };
+        let (mut offset, end) = (self.start, self.start + length);
+        while offset < end {
+            let wanted = window.len().min((end - offset) as usize);
+            let count = fill(&mut window[..wanted])?;
+            sink(offset, &window[..count])?;
+            offset += count as u64;
+        }
+        Ok(())
+    }
+
     /// The length without gaps.
     pub(crate) fn wanted_bytes(&self) -> u64 {
         let wanted = self.segments.iter().map(|segment| match segment {

@@ -3,11 +3,11 @@
 use crate::call::{Call, lock};
 use crate::cause::explain;
 use crate::direct::{self, download::DirectBody};
-use crate::download::{Source, download};
+use crate::download::{Sink, Source, download, download_through};
 use crate::error::{Error, Kind, Result};
 use crate::holders::Direction;
 use crate::object::{Allocator, Location, ObjectInfo, Verifier, check_representation, content_range, whole_length};
-use crate::pieces::{PIECE_BYTES, plan_reads};
+use crate::pieces::{PIECE_BYTES, Piece, Segment, plan_reads};
 use crate::request::Request;
 use crate::response::Response;
 use crate::session::Session;
@@ -15,6 +15,7 @@ use openlake_arena::BufferMut;
 use openlake_checksum::combine;
 use openlake_direct::{MAX_LENGTH_HEADER, MIN_BYTES, ShardMap};
 use openlake_io::blocking::prefer_huge_pages;
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -236,6 +237,34 @@ pub(crate) fn get_ranges(
     })
 }
 
+/// Passes a range of a version through `window` to `sink`, and returns its CRC.
+pub(crate) fn read_through(
+    session: &Arc<Session>,
+    call: &Call<'_>,
+    (location, version): (Location<'_>, &ObjectInfo),
+    range: Range<u64>,
+    window: &mut [u8],
+    sink: Sink<'_>,
+) -> Result<u64> {
+    let mut piece = Piece {
+        start: range.start,
+        length: range.end - range.start,
+        segments: vec![Segment::Fill(BufferMut::Host(window))],
+    };
+    let source = Source {
+        location,
+        version: Some(version),
+        is_combined: false,
+    };
+    let downloaded = download_through(session, call, source, &mut piece, sink);
+    Ok(downloaded.map_err(changed_if_shorter)?.crc64)
+}
+
+/// For a range that lies within its version, which only a shorter object can fail to satisfy.
+fn changed_if_shorter(error: Error) -> Error {
+    if error.status == 416 { Error::changed() } else { error }
+}
+
 /// Reads ranges that one request covers, which needs no version in advance. `None`: they need another number of requests.
 fn read_single(
     session: &Arc<Session>,
@@ -292,9 +321,7 @@ fn read_version(
             is_combined: expected.is_some(),
         };
         let crcs = call.parallel(session.config.concurrency, pieces, |call, mut piece| {
-            // The range lies within the version, so only a shorter object can fail to satisfy it.
-            let downloaded = download(session, call, source, &mut piece);
-            let downloaded = downloaded.map_err(|error| if error.status == 416 { Error::changed() } else { error })?;
+            let downloaded = download(session, call, source, &mut piece).map_err(changed_if_shorter)?;
             call.add_progress(piece.wanted_bytes());
             Ok((downloaded.crc64, downloaded.length))
         })?;

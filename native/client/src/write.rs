@@ -1,8 +1,11 @@
 //! Uploads: one PutObject, or a parallel multipart upload that is aborted if it fails.
 
 use crate::call::Call;
+use crate::custom::Pairs;
+use crate::descriptors::Purpose;
 use crate::discovery;
 use crate::error::{Error, Result};
+use crate::many::ends_operation;
 use crate::object::{CRC64_HEADER, Location, ObjectInfo, check_stored, encode_crc64};
 use crate::pieces::{PIECE_BYTES, part_bytes, plan_parts};
 use crate::request::Request;
@@ -15,10 +18,14 @@ use openlake_codec::xml::{CompletedPart, completed_etag, completion, upload_id};
 use openlake_direct::{ETAG_HEADER, MIN_BYTES};
 use openlake_io::blocking;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 /// An abort delays the error or the Ctrl-C that caused it.
 const ABORT_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// A small write mostly waits, and a drive flushes those that arrive together at once. A pool keeps so many idle connections.
+const SMALL_WRITES_AT_ONCE: usize = 64;
 
 /// What a write does if its key has an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -76,6 +83,34 @@ pub(crate) fn put(
             ..error
         },
         _ => error,
+    })
+}
+
+/// One of the objects of `put_many`.
+pub struct NewObject<'a> {
+    pub url: &'a str,
+    pub bytes: &'a [u8],
+    pub headers: &'a Pairs,
+}
+
+/// Runs `put` for many objects at once. After a failure it starts no more, which get `None`, because only the caller knows whether they
+/// would all fail alike.
+pub(crate) fn put_many(
+    session: &Session,
+    call: &Call<'_>,
+    objects: &[NewObject<'_>],
+    put: impl Fn(&Call<'_>, &NewObject<'_>) -> Result<ObjectInfo> + Sync,
+) -> Result<Vec<Option<Result<ObjectInfo>>>> {
+    let has_failed = AtomicBool::new(false);
+    let width = SMALL_WRITES_AT_ONCE.min(session.descriptors.capacity(Purpose::Request));
+    call.parallel(width, objects.iter().collect(), |call, object| {
+        if has_failed.load(Ordering::Relaxed) {
+            return Ok(None);
+        }
+        match put(call, object).inspect_err(|_| has_failed.store(true, Ordering::Relaxed)) {
+            Err(error) if ends_operation(&error) => Err(error),
+            result => Ok(Some(result)),
+        }
     })
 }
 

@@ -1,5 +1,6 @@
 //! The class `openlake._native.Client`.
 
+use crate::files;
 use crate::gpu::open_gpu;
 use crate::memory::{Memory, disjoint_groups};
 use crate::new_bytes::{BytesAllocator, NewBytes};
@@ -31,8 +32,8 @@ pub(crate) struct Settings {
 }
 
 /// Size, ETag and version ID.
-type Version = (u64, String, Option<String>);
-type Pairs = Vec<(String, String)>;
+pub(crate) type Version = (u64, String, Option<String>);
+pub(crate) type Pairs = Vec<(String, String)>;
 /// Objects with their URLs, times and storage classes, the URLs of folders, and the continuation token.
 type Listed = (Vec<(String, Version, Option<u64>, Option<String>)>, Vec<String>, Option<String>);
 /// Size, ETag and CRC.
@@ -213,6 +214,21 @@ impl Client {
         let info = raised.map_or(result, Err)?;
         let in_cache = info.in_cache;
         Ok((version_of(info), in_cache))
+    }
+
+    fn put_many(&self, watch: Bound<'_, PyAny>, objects: Vec<files::Object<'_>>) -> PyResult<Vec<Option<Py<PyAny>>>> {
+        files::put_many(&self.client, watch, &objects)
+    }
+
+    fn read_through(
+        &self,
+        watch: Py<PyAny>,
+        object: (String, Version),
+        range: (u64, u64),
+        window: Bound<'_, PyAny>,
+        flush: Py<PyAny>,
+    ) -> PyResult<u64> {
+        files::read_through(&self.client, &watch, object, range.0..range.1, window, &flush)
     }
 
     fn create_upload(&self, py: Python<'_>, watch: Py<PyAny>, url: &str, headers: Pairs) -> PyResult<String> {

@@ -1,5 +1,6 @@
 """The local end of a transfer: pipes, devices, symbolic links, permissions, and the files of unfinished downloads."""
 
+import contextlib
 import os
 import random
 import signal
@@ -130,3 +131,43 @@ def test_a_download_imports_only_what_it_needs(origin, bucket_url, tmp_path):
     modules = subprocess.check_output([sys.executable, "-c", script, "cp", "--quiet", url, tmp_path], text=True).split()
     slow = {"asyncio", "email", "http", "multiprocessing", "socket", "ssl", "subprocess", "tempfile"}
     assert {name.partition(".")[0] for name in modules} - (sys.stdlib_module_names - slow) == {"openlake"}
+
+
+@pytest.mark.parametrize("proxy", ["openlake"], indirect=True)
+def test_a_retry_overwrites_the_damaged_bytes_that_have_reached_the_file(proxy, proxied, url, tmp_path):
+    damaged = []
+
+    def damage_once(exchange):
+        if len(exchange.reply) > 4 << 20 and not damaged:
+            damaged.append(exchange)
+            exchange.reply = flip_middle_bit(exchange.reply)
+
+    proxy.after = damage_once
+    proxied.download_file(url, tmp_path / "file")
+    assert damaged and (tmp_path / "file").read_bytes() == DATA
+
+
+def test_a_failed_write_ends_the_download_and_keeps_the_file(url, tmp_path):
+    (tmp_path / "large").write_bytes(b"before")
+    done = subprocess.run(["prlimit", f"--fsize={5 << 20}", *COMMAND, url, tmp_path], capture_output=True, text=True)
+    assert done.returncode == 1 and "File too large" in done.stderr
+    assert os.listdir(tmp_path) == ["large"] and (tmp_path / "large").read_bytes() == b"before"
+
+
+@pytest.mark.parametrize("change", ["rewrite", "truncate", "append"])
+def test_a_file_that_is_uploaded_in_parts_may_only_grow(proxy, proxied, origin, bucket_url, tmp_path, change):
+    (path := tmp_path / "last.ckpt").write_bytes(DATA)
+    url = origin.put_from(f"{bucket_url}/key", b"old").url
+
+    def interfere(exchange):
+        # A truncated file must not be read to its end, and the other changes come after the first part was read.
+        if exchange.path.endswith("uploads=") and change == "truncate":
+            os.truncate(path, 1 << 20)
+        elif "partNumber=1" in exchange.path and change != "truncate":
+            with open(path, "ab" if change == "append" else "r+b") as file:
+                file.write(b"new")
+
+    proxy.before = interfere
+    with contextlib.nullcontext() if change == "append" else pytest.raises(OSError, match="SourceChanged"):
+        proxied.upload_file(path, url)
+    assert origin.get(url) == (DATA if change == "append" else b"old")

@@ -1,6 +1,7 @@
 """Transfers between objects and local files, and compares them."""
 
 import contextlib
+import functools
 import io
 import itertools
 import mmap
@@ -18,19 +19,29 @@ from ._local_io import Output, open_output, open_source, require_open, wait_unti
 from ._object_info import ObjectInfo
 from ._reader import read_range
 from ._requests import Link, find_link
-from ._threads import check_cancellation, in_order, spare
-from ._writer import ObjectWriter
+from ._threads import check_cancellation, in_order, in_parallel, spare
+from ._upload import PART_BYTES, PartBuffers, Upload
 
 _STEP_BYTES = 4 << 20
 # What the extension module reads with one request.
 _CHUNK_BYTES = 12 << 20
 _CHUNKS = 3
+# A range passes through a window that stays in the CPU's cache. It holds whole stripes of 2, 3, 4, 6 or 12 data shards.
+_WINDOW_BYTES = 1536 << 10
+_RANGES_AT_ONCE = 4
+# Each range costs a lookup, but a retry repeats all of it.
+_MAX_CHUNKS_PER_RANGE = 4
+# Threads compute the checksum of a local file in spans, and read each in steps that stay in the CPU's cache.
+_CHECKED_SPAN_BYTES = 64 << 20
+_CHECKED_STEP_BYTES = 256 << 10
 # A node fetches and checks an object of a linked bucket in one piece up to this size.
 _LINK_PART_BYTES = 16 << 20
 _PASSING_CODES = ("ConnectionClosed", "ConnectionFailed", "HttpError", "IncompleteBody", "ServiceUnavailable", "SlowDown", "Timeout")
 
 # `find_link`, or a function that remembers its results.
 LinkFinder = Callable[[Engine, str], Link | None]
+# A version of an object, and its CRC-64/NVME if the store has it.
+Checked = tuple[ObjectInfo, int | None]
 
 
 class _Source(Protocol):
@@ -52,25 +63,50 @@ def steps_of(source: _Source, size: int, progress: Progress | None = None) -> It
             progress(count)
 
 
-def stat_with_checksum(engine: Engine, url: str) -> tuple[ObjectInfo, int | None]:
+def stat_with_checksum(engine: Engine, url: str) -> Checked:
     version, crc64 = engine.native.stat_with_checksum(engine.start(), url)
     return ObjectInfo(url, *version), crc64
 
 
+def _spans(whole: range, length: int) -> list[range]:
+    return [range(start, min(start + length, whole.stop)) for start in whole[::length]]
+
+
+def _crc64_of_file(descriptor: int, whole: range) -> int | None:
+    """None if the file ends within the range."""
+
+    def crc64_of(span: range) -> int | None:
+        buffer, crc64, offset = memoryview(bytearray(min(len(span), _CHECKED_STEP_BYTES))), 0, span.start
+        while offset < span.stop:
+            check_cancellation()
+            if not (count := os.preadv(descriptor, [buffer[: span.stop - offset]], offset)):
+                return None
+            crc64, offset = _native.crc64(buffer[:count], crc64), offset + count
+        return crc64
+
+    spans, combined = _spans(whole, _CHECKED_SPAN_BYTES), 0
+    for span, crc64 in zip(spans, in_parallel(crc64_of, spans), strict=True):
+        if crc64 is None:
+            return None
+        combined = _native.combine_crc64(combined, crc64, len(span))
+    return combined
+
+
+def _changed(source: io.FileIO) -> Exception:
+    return failed(f"{source.name} was changed while it was read, and is not stored. Upload it again once it is complete", "SourceChanged")
+
+
+def is_unchanged(before: os.stat_result, after: os.stat_result) -> bool:
+    return (before.st_size, before.st_mtime_ns) == (after.st_size, after.st_mtime_ns)
+
+
 def _require_same_bytes(source: io.FileIO, before: os.stat_result, count: int, crc64: int) -> None:
     """Of the last `count` bytes that were read. A log may grow meanwhile, but a file that was saved again gives parts of two versions."""
-    after = os.fstat(source.fileno())
-    if not stat.S_ISREG(before.st_mode) or (before.st_size, before.st_mtime_ns) == (after.st_size, after.st_mtime_ns):
+    if not stat.S_ISREG(before.st_mode) or is_unchanged(before, os.fstat(source.fileno())):
         return
-    if source.tell() >= before.st_size:
-        source.seek(-count, os.SEEK_CUR)
-        found = 0
-        while count and (step := source.read(min(count, _STEP_BYTES))):
-            check_cancellation()
-            found, count = _native.crc64(step, found), count - len(step)
-        if (count, found) == (0, crc64):
-            return
-    raise failed(f"{source.name} was changed while it was read, and is not stored. Upload it again once it is complete", "SourceChanged")
+    end = source.tell()
+    if end < before.st_size or _crc64_of_file(source.fileno(), range(end - count, end)) != crc64:
+        raise _changed(source)
 
 
 def write_file(source: io.FileIO, write: Callable[[memoryview], object], progress: Progress | None) -> None:
@@ -89,12 +125,35 @@ def content_type_of(name: str) -> str | None:
 
 
 def upload_file(
-    engine: Callable[[], Engine], path: str, url: str, progress: Progress | None, headers: Mapping[str, str] | None = None
+    engine: Callable[[], Engine],
+    path: str,
+    url: str,
+    progress: Progress | None,
+    headers: Mapping[str, str] | None = None,
+    buffers: PartBuffers | None = None,
 ) -> ObjectInfo:
-    with open(path, "rb", buffering=0, opener=open_source) as source, ObjectWriter(engine, url, headers=headers) as target:
-        write_file(source, target.write, progress)
-    assert target.info is not None
-    return target.info
+    with open(path, "rb", buffering=0, opener=open_source) as source:
+        status = os.fstat(source.fileno())
+        upload = Upload(engine, url, False, headers or {})
+        try:
+            # Standard input may be a file that was read in part.
+            if stat.S_ISREG(status.st_mode) and status.st_size > PART_BYTES and source.tell() == 0:
+                crc64 = upload.write_all(status.st_size, functools.partial(_read_at, source), buffers or PartBuffers(), progress)
+                source.seek(status.st_size)
+                _require_same_bytes(source, status, status.st_size, crc64)
+            else:
+                write_file(source, upload.write, progress)
+            return upload.commit()
+        finally:
+            upload.release()
+
+
+def _read_at(source: io.FileIO, buffer: memoryview, offset: int) -> None:
+    while buffer:
+        check_cancellation()
+        if not (count := os.preadv(source.fileno(), [buffer], offset)):
+            raise _changed(source)
+        buffer, offset = buffer[count:], offset + count
 
 
 def _chunks_of(engine: Callable[[], Engine], info: ObjectInfo, file: Output | None) -> Generator[memoryview, None, None]:
@@ -113,6 +172,23 @@ def _chunks_of(engine: Callable[[], Engine], info: ObjectInfo, file: Output | No
     unused += buffers
 
 
+def _ranges_of(engine: Engine, info: ObjectInfo, file: Output | None) -> Generator[tuple[int, int], None, None]:
+    """Writes the object to `file` as it arrives. Yields the length and the CRC-64/NVME of each range."""
+
+    def read(span: range) -> tuple[int, int]:
+        window = memoryview(bytearray(min(len(span), _WINDOW_BYTES)))
+
+        def flush(offset: int, count: int) -> None:
+            if file is not None:
+                file.write(window[:count], offset)
+
+        version = (info.size, info.etag, info.version_id)
+        return len(span), engine.native.read_through(engine.start(), (info.url, version), (span.start, span.stop), window, flush)
+
+    chunks = min(max(info.size // (_RANGES_AT_ONCE * _CHUNK_BYTES), 1), _MAX_CHUNKS_PER_RANGE)
+    return in_order(read, _spans(range(info.size), chunks * _CHUNK_BYTES), _RANGES_AT_ONCE)
+
+
 def _may_be_fetched(engine: Engine, info: ObjectInfo, link_of: LinkFinder) -> bool:
     """Whether a node may have to fetch the object in parts, which it can check only together."""
     if info.size <= _LINK_PART_BYTES:
@@ -121,20 +197,18 @@ def _may_be_fetched(engine: Engine, info: ObjectInfo, link_of: LinkFinder) -> bo
     return link is None or link.mode in ("ReadOnly", "WriteBack")
 
 
-def _crc64_of(source: _Source, size: int) -> int:
-    crc64 = 0
-    for step in steps_of(source, size):
-        crc64 = _native.crc64(step, crc64)
-    return crc64
-
-
 class _Read:
-    """A verified read of an object's current version."""
+    """A verified read of the version that `known` describes, or else of the current one."""
 
-    def __init__(self, engine: Callable[[], Engine], url: str, link_of: LinkFinder, progress: Progress | None = None) -> None:
-        self._engine, self._progress, self._reported = engine, progress, 0
-        self.info, self._expected = stat_with_checksum(engine(), url)
-        self.may_be_fetched = _may_be_fetched(engine(), self.info, link_of)
+    def __init__(
+        self, engine: Callable[[], Engine], url: str, link_of: LinkFinder, progress: Progress | None = None, known: Checked | None = None
+    ) -> None:
+        self._engine, self._link_of, self._progress, self._reported = engine, link_of, progress, 0
+        self.info, self._expected = known or stat_with_checksum(engine(), url)
+
+    @property
+    def may_be_fetched(self) -> bool:
+        return _may_be_fetched(self._engine(), self.info, self._link_of)
 
     def _require(self, crc64: int, expected: int | None) -> None:
         if expected not in (None, crc64):
@@ -145,32 +219,34 @@ class _Read:
             self._progress(count - self._reported)
             self._reported = count
 
-    def into(self, output: Output | None) -> int | None:
-        """Returns the object's CRC-64/NVME if it had to compute that, as it does without an output."""
+    def into(self, output: Output | None) -> int:
+        """Returns the object's CRC-64/NVME."""
         if self._expected is None and self.may_be_fetched:
             return self._read_whole(output)
-        before = self._engine().native.stats()
-        is_file = output is not None and not output.is_stream
-        # OpenLake has a checksum for each range of what it stores. Other stores have none.
-        is_verified = is_file and (self._expected is None or before["server"] == "openlake" and not self.may_be_fetched)
+        may_use_rdma = self._engine().settings.transport not in ("http", "direct")
+        if may_use_rdma or output is not None and output.is_stream:
+            return self._read_chunks(output)
         crc64 = count = 0
-        with contextlib.closing(_chunks_of(self._engine, self.info, output if is_file else None)) as chunks:
-            for chunk in chunks:
-                count += len(chunk)
-                if not is_verified:
-                    crc64 = _native.crc64(chunk, crc64)
-                    # A stream cannot take bytes back, but its reader can notice that the end is missing.
-                    self._require(crc64, self._expected if count == self.info.size else None)
-                if output is not None and output.is_stream:
-                    output.write(chunk)
+        with contextlib.closing(_ranges_of(self._engine(), self.info, output)) as ranges:
+            for length, range_crc64 in ranges:
+                crc64, count = _native.combine_crc64(crc64, range_crc64, length), count + length
                 self._report(count)
-        if not is_verified:
-            return crc64
-        if output and self._expected is not None and self._engine().native.stats()["unverified_bytes"] != before["unverified_bytes"]:
-            # A range has come without its checksum after all, as through a proxy that refuses batches.
-            with open(output.descriptor, "rb", buffering=0, closefd=False) as file:
-                self._require(_crc64_of(file, count), self._expected)
-        return None
+        self._require(crc64, self._expected)
+        return crc64
+
+    def _read_chunks(self, output: Output | None) -> int:
+        """RDMA needs memory for a whole request, and a stream must get no byte that a retry would correct."""
+        stream, file = (output, None) if output is not None and output.is_stream else (None, output)
+        crc64 = count = 0
+        with contextlib.closing(_chunks_of(self._engine, self.info, file)) as chunks:
+            for chunk in chunks:
+                crc64, count = _native.crc64(chunk, crc64), count + len(chunk)
+                # A stream cannot take bytes back, but its reader can notice that the end is missing.
+                self._require(crc64, self._expected if count == self.info.size else None)
+                if stream is not None:
+                    stream.write(chunk)
+                self._report(count)
+        return crc64
 
     def _read_whole(self, output: Output | None) -> int:
         """With one GET, which the node ends with an error if the bytes are wrong. The extension module does not repeat it."""
@@ -204,7 +280,7 @@ class _Read:
         return crc64
 
 
-def read_crc64(engine: Callable[[], Engine], url: str, link_of: LinkFinder = find_link) -> int | None:
+def read_crc64(engine: Callable[[], Engine], url: str, link_of: LinkFinder = find_link) -> int:
     """Reads the whole object for it."""
     return _Read(engine, url, link_of).into(None)
 
@@ -224,9 +300,10 @@ def download(
     output: contextlib.AbstractContextManager[Output],
     progress: Progress | None,
     link_of: LinkFinder = find_link,
+    known: Checked | None = None,
 ) -> ObjectInfo:
     """It enters `output` only if the object exists."""
-    read = _Read(engine, url, link_of, progress)
+    read = _Read(engine, url, link_of, progress, known)
     with output as opened:
         read.into(opened)
     return read.info
@@ -238,13 +315,18 @@ def download_file(engine: Callable[[], Engine], url: str, path: str, progress: P
 
 
 def has_same_content(engine: Engine, url: str, path: str) -> bool:
+    return matches_file(stat_with_checksum(engine, url), path)
+
+
+def matches_file(checked: Checked, path: str) -> bool:
     """False unless the object's CRC-64/NVME, or else an MD5 in its ETag, proves it."""
-    info, expected = stat_with_checksum(engine, url)
+    info, expected = checked
     if info.size != os.path.getsize(path) or expected is None and len(info.etag) != 32:
         return False
     with open(path, "rb", buffering=0) as file:
         if expected is not None:
-            return _crc64_of(file, info.size) == expected
+            # A file may have grown, and one in /proc is longer than its size.
+            return _crc64_of_file(file.fileno(), range(info.size)) == expected and not os.pread(file.fileno(), 1, info.size)
         import hashlib
 
         md5 = hashlib.md5(usedforsecurity=False)

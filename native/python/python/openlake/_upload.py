@@ -1,33 +1,71 @@
 """A stream of bytes that becomes an object: in one request if it is short, or else in parts that threads send meanwhile."""
 
+import contextlib
 import errno
 import logging
+import mmap
 import os
+import queue
 from collections import deque
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import Future
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
+from . import _native
 from ._empty_folders import forget_parents
-from ._engine import Engine
+from ._engine import Engine, Progress
 from ._errors import OpenLakeError
 from ._object_info import ObjectInfo
 from ._put_mode import PutMode
 from ._reader import read_range
-from ._server_copy import Part, copy_part, spans_of
-from ._threads import Workers, result_of
+from ._threads import Workers, in_order, result_of
+
+if TYPE_CHECKING:
+    from ._server_copy import Part
 
 _log = logging.getLogger("openlake")
 
 # That of `put_from` below 384 MiB, so that the same bytes get the same ETag. Larger ones would multiply the buffers of each open file.
 # It doubles after each 1,000 parts, so that 10,000 hold any object of S3.
-_PART_BYTES = 12 << 20
+PART_BYTES = 12 << 20
 _MIN_PART_BYTES = 5 << 20
 _MAX_DOUBLINGS = 8
 _PARTS_IN_FLIGHT = 8
 
 
-def _upload_part(engine: Engine, upload: tuple[str, str], number: int, buffer: bytearray, length: int) -> Part:
+class PartBuffers:
+    """Memory for the parts of files. Uploads share and reuse it, because new memory costs about as much as sending it."""
+
+    def __init__(self, count: int = _PARTS_IN_FLIGHT) -> None:
+        self._unused: queue.LifoQueue[mmap.mmap | None] = queue.LifoQueue()
+        for _ in range(count):
+            self._unused.put(None)
+
+    @contextlib.contextmanager
+    def borrow(self, length: int) -> Iterator[memoryview]:
+        """Waits until one is free."""
+        buffer = self._unused.get()
+        try:
+            if buffer is None or len(buffer) < length:
+                buffer = mmap.mmap(-1, max(length, PART_BYTES), mmap.MAP_PRIVATE)
+            yield memoryview(buffer)[:length]
+        finally:
+            self._unused.put(buffer)
+
+
+def _part_bytes(earlier_parts: int) -> int:
+    return PART_BYTES << min(earlier_parts // 1000, _MAX_DOUBLINGS)
+
+
+def _spans_of_parts(size: int) -> list[range]:
+    spans, start = list[range](), 0
+    while start < size:
+        spans.append(range(start, min(start + _part_bytes(len(spans)), size)))
+        start = spans[-1].stop
+    return spans
+
+
+def _upload_part(engine: Engine, upload: tuple[str, str], number: int, buffer: bytearray, length: int) -> "Part":
     with memoryview(buffer) as whole, whole[:length] as part:
         return engine.native.upload_part(engine.start(), upload, number, part)
 
@@ -61,7 +99,7 @@ class Upload:
         count = len(rest)
         try:
             while rest:
-                part_bytes = _PART_BYTES << min((len(self._parts) + len(self._sending)) // 1000, _MAX_DOUBLINGS)
+                part_bytes = _part_bytes(len(self._parts) + len(self._sending))
                 if self._filled == part_bytes:
                     self._start_part()
                     continue
@@ -75,15 +113,38 @@ class Upload:
         self.size += count
         return count
 
+    def write_all(self, size: int, read_into: Callable[[memoryview, int], None], buffers: PartBuffers, progress: Progress | None) -> int:
+        """Instead of `write`, for a source that threads can read at any offset. Returns the CRC-64/NVME of what they have sent."""
+        engine, upload = self._engine(), self._begin()
+
+        def send(numbered: tuple[int, range]) -> "tuple[Part, int]":
+            number, span = numbered
+            with buffers.borrow(len(span)) as buffer:
+                read_into(buffer, span.start)
+                part = engine.native.upload_part(engine.start(), upload, number, buffer)
+                return part, _native.crc64(buffer, 0) if part[2] is None else part[2]
+
+        crc64 = 0
+        with contextlib.closing(in_order(send, enumerate(_spans_of_parts(size), 1), _PARTS_IN_FLIGHT)) as sent:
+            for part, part_crc64 in sent:
+                self._parts.append(part)
+                self.size += part[0]
+                crc64 = _native.combine_crc64(crc64, part_crc64, part[0])
+                if progress is not None:
+                    progress(part[0])
+        return crc64
+
     def write_object(self, source: ObjectInfo) -> None:
         """Adds the bytes of an object. The store copies them, if they can be parts of their own."""
+        from ._server_copy import copy_part, spans_of
+
         if source.size >= _MIN_PART_BYTES and not self._filled and not self._sending:
             for span in spans_of(source.size):
                 self._parts.append(copy_part(self._engine(), source, span, self._begin(), len(self._parts) + 1))
             self.size += source.size
             return
-        for start in range(0, source.size, _PART_BYTES):
-            data = memoryview(bytearray(min(source.size - start, _PART_BYTES)))
+        for start in range(0, source.size, PART_BYTES):
+            data = memoryview(bytearray(min(source.size - start, PART_BYTES)))
             read_range(self._engine(), source, start, data)
             self.write(data)
 
