@@ -9,7 +9,7 @@ use crate::discovery;
 use crate::download::Sink;
 use crate::error::{Error, Result};
 use crate::list::{Listing, Page, list_page};
-use crate::object::{Allocator, Location, ObjectInfo};
+use crate::object::{Allocator, Described, Location, ObjectInfo};
 use crate::request::Request;
 use crate::session::Session;
 use crate::stats::{Stats, reason::NETWORK_NOT_TRUSTED};
@@ -228,6 +228,12 @@ impl Client {
     pub fn stat_with_checksum(&self, call: &Call<'_>, url: &str) -> Result<ObjectInfo> {
         let location = Location::of_object(url)?;
         self.run(call, location, |session| read::current_version(session, call, location))
+    }
+
+    /// As `stat_with_checksum`, with all headers. `None`: the key or its bucket is missing.
+    pub fn head(&self, call: &Call<'_>, url: &str) -> Result<Option<Described>> {
+        let location = Location::of_object(url)?;
+        self.run(call, location, |session| read::head(session, call, location))
     }
 
     pub fn stat(&self, call: &Call<'_>, url: &str) -> Result<ObjectInfo> {

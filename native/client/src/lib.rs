@@ -73,7 +73,7 @@ pub use digests::md5_of_each;
 pub use download::Sink;
 pub use error::{Error, Kind, Result};
 pub use list::{Listing, Page};
-pub use object::{Allocator, ObjectInfo};
+pub use object::{Allocator, Described, ObjectInfo};
 pub use openlake_arena::engine::copy;
 pub use openlake_arena::{
     ArenaError, Buffer, BufferMut, DeviceMemory, DeviceSpan, Fence, Gpu, HostMemory, RailStats, RelaxedCapture, is_accessible,

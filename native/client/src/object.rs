@@ -73,6 +73,9 @@ pub struct ObjectInfo {
     pub storage_class: Option<String>,
 }
 
+/// A version, and the headers of the response that has described it.
+pub type Described = (ObjectInfo, Vec<(String, String)>);
+
 impl ObjectInfo {
     pub(crate) fn new(head: &Head, size: u64) -> ObjectInfo {
         ObjectInfo {

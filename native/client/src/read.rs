@@ -6,13 +6,14 @@ use crate::direct::{self, download::DirectBody};
 use crate::download::{Sink, Source, download, download_through};
 use crate::error::{Error, Kind, Result};
 use crate::holders::Direction;
-use crate::object::{Allocator, Location, ObjectInfo, Verifier, check_representation, content_range, whole_length};
+use crate::object::{Allocator, Described, Location, ObjectInfo, Verifier, check_representation, content_range, whole_length};
 use crate::pieces::{PIECE_BYTES, Piece, Segment, plan_reads};
 use crate::request::Request;
 use crate::response::Response;
 use crate::session::Session;
 use openlake_arena::BufferMut;
 use openlake_checksum::combine;
+use openlake_codec::Head;
 use openlake_direct::{MAX_LENGTH_HEADER, MIN_BYTES, ShardMap};
 use openlake_io::blocking::prefer_huge_pages;
 use std::ops::Range;
@@ -24,11 +25,39 @@ const MAX_STARTS: u32 = 5;
 
 /// `request` is a HEAD of `location`.
 pub(crate) fn stat(session: &Session, call: &Call<'_>, location: Location<'_>, request: &Request<'_>) -> Result<ObjectInfo> {
-    let result = session.send(call, request, &mut |response| {
-        let head = &response.head;
-        check_representation(head, &[200])?;
-        Ok((ObjectInfo::new(head, 0), head.number("content-length")))
+    let result = session.send(call, request, &mut |response| describe(&response.head));
+    complete_stat(session, call, location, result)
+}
+
+/// The current version with its CRC, and all its headers. `None`: the key or its bucket is missing, and no request asks which.
+pub(crate) fn head(session: &Session, call: &Call<'_>, location: Location<'_>) -> Result<Option<Described>> {
+    let (request, mut headers) = (Request::for_object("HEAD", location).with_checksum_mode(), Vec::new());
+    let result = session.send(call, &request, &mut |response| {
+        headers = response
+            .head
+            .fields()
+            .map(|(name, value)| (name.to_owned(), value.to_owned()))
+            .collect();
+        describe(&response.head)
     });
+    match result {
+        Err(error) if error.status == 404 => Ok(None),
+        result => complete_stat(session, call, location, result).map(|info| Some((info, headers))),
+    }
+}
+
+/// The version in the response to a HEAD, and its size.
+fn describe(head: &Head) -> Result<(ObjectInfo, Option<u64>)> {
+    check_representation(head, &[200])?;
+    Ok((ObjectInfo::new(head, 0), head.number("content-length")))
+}
+
+fn complete_stat(
+    session: &Session,
+    call: &Call<'_>,
+    location: Location<'_>,
+    result: Result<(ObjectInfo, Option<u64>)>,
+) -> Result<ObjectInfo> {
     match result.map_err(|error| explain(session, call, location, error))? {
         (info, Some(size)) => Ok(ObjectInfo { size, ..info }),
         (info, None) => stat_by_range(session, call, location, info),

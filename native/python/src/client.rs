@@ -41,7 +41,7 @@ type Part = (u64, String, Option<u64>);
 /// The names and URLs of the nodes, the cluster's ID, and whether every node reports it.
 type KnownNodes = (Vec<(String, String)>, Option<String>, bool);
 
-fn version_of(info: ObjectInfo) -> Version {
+pub(crate) fn version_of(info: ObjectInfo) -> Version {
     (info.size, info.etag, info.version_id)
 }
 
@@ -284,6 +284,10 @@ impl Client {
         let info = run(py, &watch, 0, |call| self.client.stat_with_checksum(call, url))?;
         let crc64 = info.crc64;
         Ok((version_of(info), crc64))
+    }
+
+    fn head(&self, py: Python<'_>, watch: Py<PyAny>, url: &str) -> PyResult<Option<files::Head>> {
+        files::head(py, &self.client, &watch, url)
     }
 
     fn get_many(&self, py: Python<'_>, watch: Py<PyAny>, urls: Vec<String>, return_exceptions: bool) -> PyResult<Vec<Py<PyAny>>> {

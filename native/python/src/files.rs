@@ -1,6 +1,6 @@
 //! The operations with which the package copies local files. It reads and writes the files itself.
 
-use crate::client::{Pairs, Version};
+use crate::client::{Pairs, Version, version_of};
 use crate::memory::Memory;
 use crate::operation::{call_back, exception, run};
 use openlake_client::{BufferMut, Client, NewObject, ObjectInfo};
@@ -13,6 +13,17 @@ use std::ops::Range;
 
 /// The URL, the content and the headers.
 pub(crate) type Object<'py> = (String, Bound<'py, PyBytes>, Pairs);
+
+/// The version, its CRC and its headers.
+pub(crate) type Head = (Version, Option<u64>, Pairs);
+
+pub(crate) fn head(py: Python<'_>, client: &Client, watch: &Py<PyAny>, url: &str) -> PyResult<Option<Head>> {
+    let found = run(py, watch, 0, |call| client.head(call, url))?;
+    Ok(found.map(|(info, headers)| {
+        let crc64 = info.crc64;
+        (version_of(info), crc64, headers)
+    }))
+}
 
 /// For each object `True`, its exception, or `None` if it was not sent.
 pub(crate) fn put_many(client: &Client, watch: Bound<'_, PyAny>, objects: &[Object<'_>]) -> PyResult<Vec<Option<Py<PyAny>>>> {
