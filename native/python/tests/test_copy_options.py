@@ -11,7 +11,6 @@ from test_copy import contents, cp
 
 from openlake import _copy, _server_copy
 from openlake._cp.source import Filter, is_selected
-from openlake._cp.transfer import has_same_headers
 
 SHARDS, INDEX, SINGLE = [f"model-{number}-of-2.safetensors" for number in (1, 2)], "model.safetensors.index.json", "model.safetensors"
 
@@ -112,13 +111,6 @@ def test_a_copy_between_prefixes_keeps_headers_and_is_not_repeated(origin, s3, b
         for key in (f"{folder}/small", f"{folder}/parts"):
             assert fields.items() <= s3.head_object(Bucket=bucket, Key=key).items()
             assert s3.get_object_tagging(Bucket=bucket, Key=key)["TagSet"] == [{"Key": "keep", "Value": "yes"}]
-
-
-@pytest.mark.parametrize("proxy", ["s3"], indirect=True)
-def test_comparing_headers_takes_one_request_for_each_object(store, proxy, proxied):
-    source, target = (store(folder, {"key": b"data"}) + "key" for folder in "ab")
-    assert has_same_headers(proxied, source, target)
-    assert [exchange.method for exchange in proxy.exchanges] == ["HEAD"] * 2
 
 
 @pytest.mark.parametrize("removed", [{"ContentEncoding": "gzip"}, {"Metadata": {"owner": "me"}}, {"Tagging": "public=yes"}])

@@ -8,8 +8,7 @@ from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 from ._client import Client
-from ._cp import transfer
-from ._cp.comparison import Comparisons, has_copy
+from ._cp.comparison import Comparisons
 from ._cp.executor import Copy, DryRun, Overtaken
 from ._cp.outcome import Outcome, report
 from ._cp.plan import CopyPlan, Scope, plan_copy, plan_file
@@ -64,7 +63,7 @@ def _copy_file(job: _Job, file: File) -> list[Outcome]:
         return []
     refuse_own_sources(job.target, [file])
     require_whole_file(job.target, file)
-    return _execute(job, Comparisons(job.target, has_copy), plan_file([file]))
+    return _execute(job, Comparisons(job.target), plan_file([file]))
 
 
 def _copy_folder(job: _Job, found: list[File]) -> list[Outcome]:
@@ -77,7 +76,7 @@ def _copy_folder(job: _Job, found: list[File]) -> list[Outcome]:
     sources = {file.source for file in found} if target.is_bucket else set()
     scope = Scope(target, lambda name: job.is_wanted(name) and not (sources and target.place(name) in sources), job.options.replace)
     for _ in range(_MAX_ROUNDS):
-        comparisons = Comparisons(target, has_copy)
+        comparisons = Comparisons(target, selection.files)
         with contextlib.suppress(Overtaken):
             outcomes = _execute(job, comparisons, plan_copy(scope, selection, comparisons))
             return outcomes + [_check_alias(target, file, error) for file, error in aliases.items()]
@@ -93,7 +92,7 @@ def _execute(job: _Job, comparisons: Comparisons, plan: CopyPlan) -> list[Outcom
 def _check_alias(target: Target, file: File, error: Exception) -> Outcome:
     """A file behind a symbolic link is not written. That is no error if its place has the same content."""
     with contextlib.suppress(OSError):
-        if transfer.has_local_copy(target.client, file, target.place(str(file.name))):
+        if Comparisons(target).has_local_copy(file, target.place(str(file.name))):
             return False
     return report(file, error)
 

@@ -5,6 +5,7 @@ import functools
 import os
 import sys
 import threading
+import time
 from collections import deque
 from collections.abc import Callable, Collection, Generator, Iterable, Sequence
 from concurrent.futures import FIRST_COMPLETED, FIRST_EXCEPTION, CancelledError, Future, ThreadPoolExecutor, wait
@@ -17,6 +18,10 @@ R = TypeVar("R")
 
 # A signal that another thread receives does not wake the main thread.
 _SIGNAL_CHECK_SECONDS = 0.05
+# A call on a local file takes less. One that takes longer has waited for a network or a disk, or has moved many bytes without the GIL.
+_SLOW_CALL_SECONDS = 0.0004
+# A single slow call may only have waited for the GIL.
+_SLOW_CALLS_IN_A_ROW = 4
 
 # What a call of `in_parallel` leaves in `spare.buffers` is there for the next call on its thread, and is freed with the thread.
 spare = threading.local()
@@ -135,6 +140,20 @@ def in_parallel(function: Callable[[T], R], items: Sequence[T], threads: int = 4
         return [results[index] for index in range(len(items))]
     finally:
         workers.cancel()
+
+
+def in_parallel_if_slow(function: Callable[[T], R], items: Sequence[T], threads: int) -> list[R]:
+    """For calls on files. Threads hide the latency of a network file system, but on a local one they only contend for the GIL."""
+    results: list[R] = []
+    slow_calls = 0
+    for item in items:
+        if slow_calls == _SLOW_CALLS_IN_A_ROW:
+            return results + in_parallel(function, items[len(results) :], threads)
+        check_cancellation()
+        began = time.perf_counter()
+        results.append(function(item))
+        slow_calls = slow_calls + 1 if time.perf_counter() - began > _SLOW_CALL_SECONDS else 0
+    return results
 
 
 def in_order(function: Callable[[T], R], items: Iterable[T], threads: int) -> Generator[R, None, None]:

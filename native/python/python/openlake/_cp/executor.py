@@ -1,6 +1,5 @@
 """Carries out the plan of a copy, or prints it. A file that fails is reported, and the others go on."""
 
-import contextlib
 import os
 from collections.abc import Sequence
 
@@ -14,13 +13,15 @@ from .._progress import progress_bar
 from .._publish.order import is_marker, is_written_last
 from .._publish.roles import is_pipeline, prefix_of
 from .._publish.target import Target
+from .._upload import PartBuffers
 from .._weight_names import is_model_file
 from .._write_quorum import require_writable
 from . import transfer
+from .batches import Batches
 from .comparison import Comparisons
 from .outcome import Outcome, concerns_one_file, report
 from .plan import CopyPlan
-from .source import File, for_each, say
+from .source import SMALL_BYTES, File, for_each, say
 from .target import place_of
 
 
@@ -39,8 +40,7 @@ class Copy:
         self._missing: list[str] = []
         # Those of the current turn. They count as missing only after it, so that the order within a turn does not matter.
         self._failed: list[str] = []
-        # By source: the small objects that were read ahead.
-        self._fetched: dict[str, bytes | OSError] = {}
+        self._buffers = PartBuffers(self._client._engine().settings.concurrency)
         self._advance: Progress = int
 
     def copy(self, label: str, has_progress: bool) -> list[Outcome]:
@@ -81,25 +81,23 @@ class Copy:
         self.target.delete(name)
 
     def _write(self, files: list[File]) -> list[Outcome]:
-        self._failed = []
-        outcomes = for_each(self._copy_or_report, files, prepare=self._read_ahead)
+        batched = self._copy_in_batches(files)
+        self._failed = [str(file.name) for file, outcome in batched.items() if isinstance(outcome, Exception)]
+        others = for_each(self._copy_or_report, [file for file in files if file not in batched])
         self._missing += self._failed
-        return outcomes
+        return [*batched.values(), *others]
 
-    def _read_ahead(self, files: list[File]) -> None:
-        """Reads in batches the small objects that no local file can equal."""
-        if len(files) < 2 or self.target.is_bucket or not is_url(files[0].source):
-            return
-        urls = [file.source for file in files if self._needs_download(file)]
-        contents = self._client.get_many(urls, return_exceptions=True)
-        self._fetched.update(zip(urls, contents, strict=True))
+    def _copy_in_batches(self, files: list[File]) -> dict[File, Outcome]:
+        """After a failure, each file needs the check of `_require_complete`."""
+        plain = [] if self._missing else list(filter(self._is_plain, files))
+        return Batches(self.target, self._comparisons.listing, self._states, self._advance).copy(plain) if len(plain) > 1 else {}
 
-    def _needs_download(self, file: File) -> bool:
-        if file.name in self._states:
-            return self._states[str(file.name)] != "same"
-        with contextlib.suppress(OSError, ValueError):
-            return not os.path.exists(place_of(self.target, file))
-        return False
+    def _is_plain(self, file: File) -> bool:
+        """Whether it is small, moves between a local folder and a bucket, and needs nothing but its comparison and its write."""
+        if file.size > SMALL_BYTES or file.hub is not None or is_url(file.source) == self.target.is_bucket:
+            return False
+        name = str(file.name)
+        return self._states.get(name) != "same" and name not in self._plan.versions and name not in self._plan.rewritten
 
     def _copy_or_report(self, file: File) -> Outcome:
         try:
@@ -109,6 +107,8 @@ class Copy:
                 raise
             self._failed.append(str(file.name))
             return report(file, error)
+        finally:
+            self._comparisons.forget(file)
 
     def _copy_one(self, file: File) -> bool:
         """Returns whether the target lacked the file."""
@@ -125,10 +125,13 @@ class Copy:
 
     def _is_there(self, file: File) -> bool:
         """Between prefixes, the headers count too."""
-        if (self._states.get(str(file.name)) or self._comparisons.compare(file)) != "same":
+        state = self._states.get(str(file.name))
+        if state is None and self.target.is_bucket and self._comparisons.listing.lacks(place_of(self.target, file)):
+            return False
+        if (state or self._comparisons.compare(file)) != "same":
             return False
         is_between_prefixes = self.target.is_bucket and is_url(file.source) and file.name not in self._plan.rewritten
-        return not is_between_prefixes or transfer.has_same_headers(self._client, file.source, place_of(self.target, file))
+        return not is_between_prefixes or self._comparisons.has_same_headers(file)
 
     def _require_complete(self, name: str) -> None:
         for missing in self._missing:
@@ -155,7 +158,7 @@ class Copy:
             self.target.write(name, self._plan.rewritten[name])
             self._advance(file.size)
         elif self.target.is_bucket:
-            transfer.to_bucket(self._client, file, place_of(self.target, file), self._advance)
+            transfer.to_bucket(self._client, file, place_of(self.target, file), self._advance, self._buffers)
         else:
             self._to_local(file)
 
@@ -172,12 +175,18 @@ class Copy:
             _make_parent(path)
         else:
             path = local_path(self.target.root, file.name)
-        fetched = self._fetched.pop(file.source, None)
-        transfer.to_local(self._client, file, open_output(path, file.name is None), self._advance, self.target.link_of, fetched)
+        head = self._comparisons.known_head(file)
+        transfer.to_local(self._client, file, open_output(path, file.name is None), self._advance, self.target.link_of, head)
 
 
 class DryRun(Copy):
     """Compares as a copy does, and prints each change instead of making it."""
+
+    def copy(self, label: str, has_progress: bool) -> list[Outcome]:
+        if self.target.is_bucket:
+            # It raises for a missing bucket, which otherwise only the write of a single file shows.
+            self._client.is_cache(self.target.root)
+        return super().copy(label, has_progress)
 
     def _delete_old_model(self, names: Sequence[str]) -> None:
         for name in names:
@@ -186,8 +195,8 @@ class DryRun(Copy):
     def _delete(self, name: str) -> None:
         print(f"(dryrun) delete: {self.target.place(name)}")
 
-    def _read_ahead(self, files: list[File]) -> None:
-        pass
+    def _copy_in_batches(self, files: list[File]) -> dict[File, Outcome]:
+        return {}
 
     def _skip(self, file: File) -> None:
         pass

@@ -1,13 +1,12 @@
 """Finds the files of a copy's source, and selects them by filters."""
 
-import fnmatch
 import contextlib
+import fnmatch
 import os
 import posixpath
+import stat
 import sys
-import threading
 from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import Future
 from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 from .._client import Client
@@ -15,7 +14,8 @@ from .._errors import not_found
 from .._local_io import is_stream
 from .._object_info import is_url
 from .._partial_files import PARTIAL_NAME
-from .._threads import Workers, in_parallel, result_of
+from .._threads import in_parallel
+from .heads import Head, head_of
 
 if TYPE_CHECKING:
     from .hub import HubFile
@@ -24,15 +24,11 @@ T = TypeVar("T")
 
 # Up to this size, one GET reads and verifies an object.
 SMALL_BYTES = 4 << 20
-# Each large file has parallel requests of its own, and up to 100 MiB of buffers; from the Hub, 128 MiB more.
+# Each large file has parallel requests of its own. From the Hub, it has over 200 MiB of buffers.
 _LARGE_AT_ONCE = 4
 _SMALL_AT_ONCE = 32
 # The Hub limits the rate of requests.
 _SMALL_AT_ONCE_FROM_HUB = 8
-# A round of small files is in memory together. The next rounds are fetched while it is written.
-_FILES_PER_ROUND = 1024
-_SMALL_BYTES_PER_ROUND = 16 << 20
-_ROUNDS_AHEAD = 2
 
 
 class File(NamedTuple):
@@ -42,6 +38,10 @@ class File(NamedTuple):
     name: str | None
     hub: "HubFile | None" = None
     is_stream: bool = False
+    # Of an object.
+    etag: str = ""
+    # Of an object that was named, and not listed.
+    head: Head | None = None
 
 
 class Filter(NamedTuple):
@@ -77,15 +77,16 @@ def _walk(folder: str, is_wanted: Callable[[str], bool], ancestors: frozenset[st
         yield os.path.join(folder, ""), 0
         return
     for entry in listed:
-        if not os.path.exists(entry.path):
+        try:
+            status = entry.stat()
+        except OSError:
             # A broken or circular link fails when it is read.
+            status = None
+        if status is None or stat.S_ISREG(status.st_mode):
             if not PARTIAL_NAME.fullmatch(entry.name):
-                yield entry.path, 0
-        elif entry.is_dir():
+                yield entry.path, 0 if status is None else status.st_size
+        elif stat.S_ISDIR(status.st_mode):
             yield from _walk(entry.path, is_wanted, ancestors | {real})
-        elif entry.is_file():
-            if not PARTIAL_NAME.fullmatch(entry.name):
-                yield entry.path, entry.stat().st_size
         elif is_wanted(entry.path):
             say(f"skipped {entry.path}, which is a pipe, a socket or a device")
 
@@ -96,15 +97,14 @@ def _find_objects(client: Client, source: str, name: str | None, prefers_prefix:
     def below() -> list[File]:
         # Consoles create an empty object for each folder.
         listed = [info for info in client.list(prefix) if info.size > 0 or not info.url.endswith("/")]
-        return [File(info.url, info.size, info.url[len(prefix) :]) for info in listed]
+        return [File(info.url, info.size, info.url[len(prefix) :], etag=info.etag) for info in listed]
 
     if prefers_prefix and (files := below()):
         return files, False
     if not source.endswith("/") and source.count("/") > 2:
         try:
-            return [File(source, client.stat(source).size, name)], True
-        except FileNotFoundError:
-            pass
+            if (head := head_of(client, source)) is not None:
+                return [File(source, head.info.size, name, etag=head.info.etag, head=head)], True
         except PermissionError:
             # The grant of a folder does not include the key with its name.
             with contextlib.suppress(PermissionError):
@@ -167,46 +167,10 @@ def read(client: Client, file: File) -> bytes:
         return opened.read()
 
 
-def for_each(function: Callable[[File], T], files: list[File], prepare: Callable[[list[File]], object] = len) -> list[T]:
-    """In parallel, and the small files first. `prepare` gets these before `function` does, in rounds."""
+def for_each(function: Callable[[File], T], files: list[File]) -> list[T]:
+    """In parallel, and the small files first."""
     small = [file for file in files if file.size <= SMALL_BYTES]
     large = [file for file in files if file.size > SMALL_BYTES]
     is_from_hub = bool(files) and files[0].hub is not None
     small_at_once = _SMALL_AT_ONCE_FROM_HUB if is_from_hub else _SMALL_AT_ONCE
-    results = _for_each_prepared(function, _split_into_rounds(small), prepare, small_at_once)
-    return results + in_parallel(function, large, _LARGE_AT_ONCE)
-
-
-def _split_into_rounds(files: list[File]) -> list[list[File]]:
-    rounds: list[list[File]] = []
-    round_bytes = 0
-    for file in files:
-        if not rounds or len(rounds[-1]) == _FILES_PER_ROUND or round_bytes + file.size > _SMALL_BYTES_PER_ROUND:
-            rounds.append([])
-            round_bytes = 0
-        rounds[-1].append(file)
-        round_bytes += file.size
-    return rounds
-
-
-def _for_each_prepared(
-    function: Callable[[File], T], rounds: list[list[File]], prepare: Callable[[list[File]], object], threads: int
-) -> list[T]:
-    workers = Workers(_ROUNDS_AHEAD)
-    lock = threading.Lock()
-    # By the number of the round, as far as they have begun.
-    preparations: list[Future[object]] = []
-
-    def when_prepared(numbered: tuple[int, File]) -> T:
-        number, file = numbered
-        with lock:
-            for ahead in rounds[len(preparations) : number + 1 + _ROUNDS_AHEAD]:
-                preparations.append(workers.submit(prepare, ahead))
-        result_of(preparations[number])
-        return function(file)
-
-    numbered_files = [(number, file) for number, files in enumerate(rounds) for file in files]
-    try:
-        return in_parallel(when_prepared, numbered_files, threads)
-    finally:
-        workers.cancel()
+    return in_parallel(function, small, small_at_once) + in_parallel(function, large, _LARGE_AT_ONCE)

@@ -1,98 +1,19 @@
-"""Compares and moves one file of a copy."""
+"""Moves one file of a copy."""
 
 import contextlib
 import dataclasses
-import os
 from collections.abc import Callable
 
 from .._client import Client
 from .._engine import Progress
-from .._local_files import (
-    LinkFinder,
-    content_type_of,
-    download,
-    has_same_content,
-    read_crc64,
-    require_readable,
-    stat_with_checksum,
-    steps_of,
-    upload_file,
-)
+from .._errors import OpenLakeError
+from .._local_files import LinkFinder, content_type_of, download, require_readable, upload_file
 from .._local_io import Output
 from .._object_info import ObjectInfo, is_url
-from .._requests import send
+from .._upload import PartBuffers
 from .._writer import ObjectWriter
+from .heads import Head
 from .source import SMALL_BYTES, File, say
-
-_MD5_DIGITS = 32
-
-
-def are_equal_objects(client: Client, source: ObjectInfo, expected: int | None, target: str) -> bool:
-    """`expected`: the CRC-64/NVME of the source."""
-    copy, found = stat_with_checksum(client._engine(), target)
-    if source.size != copy.size:
-        return False
-    if source.etag == copy.etag:
-        return True
-    lacks_crc = expected is None or found is None
-    are_digests = len(source.etag) == len(copy.etag) == _MD5_DIGITS
-    if lacks_crc and are_digests:
-        return False
-    # The copy of a multipart object has another ETag, and other clients store no CRC-64. To read costs less than to invalidate and write.
-    with contextlib.suppress(OSError):
-        if expected is None:
-            expected = read_crc64(client._engine, source.url)
-        if found is None:
-            found = read_crc64(client._engine, target)
-        return expected == found
-    return False
-
-
-def _current(client: Client, url: str) -> ObjectInfo:
-    """The ETag pins the content. A request that names the version would need s3:GetObjectVersion."""
-    return dataclasses.replace(client.stat(url), version_id=None)
-
-
-def has_same_headers(client: Client, source: str, target: str) -> bool:
-    """Whether an object with the right bytes also has the content headers, metadata and tags of its source, and no others."""
-    from .._server_copy import copied_headers
-
-    if source == target:
-        return True
-    engine = client._engine()
-    try:
-        original, copy = (copied_headers(engine, url, send(engine, "HEAD", url).headers) for url in (source, target))
-    except PermissionError:
-        return True
-    for headers in (original, copy):
-        headers["x-amz-tagging"] = "&".join(sorted(headers.get("x-amz-tagging", "").split("&")))
-    return all(copy.get(name, "") == original.get(name, "") for name in original | copy)
-
-
-def has_hub_file(client: Client, file: File, url: str) -> bool:
-    assert file.hub is not None
-    headers = send(client._engine(), "HEAD", url).headers
-    # A proxy may have dropped the length.
-    if int(headers.get("content-length", file.size)) != file.size:
-        return False
-    if file.hub.digest_header in headers:
-        return headers[file.hub.digest_header] == file.hub.digest
-    # Another tool has written it.
-    with contextlib.suppress(OSError), client.open(url) as stored:
-        return file.hub.matches(steps_of(stored, file.size))
-    return False
-
-
-def has_local_copy(client: Client, file: File, path: str) -> bool | None:
-    """None if there is no file at `path`."""
-    if not os.path.isfile(path):
-        return None
-    if os.path.getsize(path) != file.size:
-        return False
-    if file.hub is None:
-        return has_same_content(client._engine(), file.source, path)
-    with open(path, "rb", buffering=0) as stored:
-        return file.hub.matches(steps_of(stored, file.size))
 
 
 def require_source(client: Client, file: File, link_of: LinkFinder | None) -> None:
@@ -115,22 +36,34 @@ def _write_hub_file(file: File, write: Callable[[bytes], object], advance: Progr
             advance(len(chunk))
 
 
-def to_bucket(client: Client, file: File, url: str, advance: Progress) -> None:
+def to_bucket(client: Client, file: File, url: str, advance: Progress, buffers: PartBuffers) -> None:
     content_type = content_type_of(file.source if file.hub is None else file.hub.path)
     headers = {"content-type": content_type} if content_type else {}
     if file.hub is not None:
         with ObjectWriter(client._engine, url, headers={file.hub.digest_header: file.hub.digest, **headers}) as writer:
             _write_hub_file(file, writer.write, advance)
     elif is_url(file.source):
-        _copy_object(client, file.source, url, advance)
+        _copy_object(client, file, url, advance)
     else:
-        upload_file(client._engine, file.source, url, advance, headers)
+        upload_file(client._engine, file.source, url, advance, headers, buffers)
 
 
-def _copy_object(client: Client, source: str, url: str, advance: Progress) -> None:
+def _copy_object(client: Client, file: File, url: str, advance: Progress) -> None:
+    """The ETag pins the content. A request that names the version would need s3:GetObjectVersion."""
+    if file.etag:
+        try:
+            _copy_version(client, ObjectInfo(file.source, file.size, file.etag), url, advance)
+            return
+        except OpenLakeError as error:
+            # The source was replaced after it was found.
+            if error.code != "PreconditionFailed":
+                raise
+    _copy_version(client, dataclasses.replace(client.stat(file.source), version_id=None), url, advance)
+
+
+def _copy_version(client: Client, info: ObjectInfo, url: str, advance: Progress) -> None:
     from .._server_copy import copy_on_server
 
-    info = _current(client, source)
     engine = client._engine()
     try:
         # The next run compares the CRC.
@@ -140,7 +73,7 @@ def _copy_object(client: Client, source: str, url: str, advance: Progress) -> No
             raise
         # Only tags need more than the permissions to get and to put, and not every store names the action that it has denied.
         copy_on_server(engine, info, url, {"x-amz-tagging-directive": "REPLACE"}, advance, asks_for_crc=True)
-        say(f"copied {source} without its tags: {error}")
+        say(f"copied {info.url} without its tags: {error}")
 
 
 def to_local(
@@ -149,18 +82,16 @@ def to_local(
     output: contextlib.AbstractContextManager[Output],
     advance: Progress,
     link_of: LinkFinder,
-    fetched: bytes | OSError | None,
+    head: Head | None,
 ) -> None:
-    """`fetched`: the result of `get_many` for this file."""
-    if isinstance(fetched, OSError):
-        raise fetched
+    """`head`: of the source, if it has had one."""
     if file.hub is not None:
         with output as opened:
             _write_hub_file(file, opened.write, advance)
     elif file.size > SMALL_BYTES:
-        download(client._engine, file.source, output, advance, link_of)
+        download(client._engine, file.source, output, advance, link_of, head and head.checked)
     else:
-        content = client.get(file.source) if fetched is None else fetched
+        content = client.get(file.source)
         with output as opened:
             opened.write(content)
         advance(file.size)
