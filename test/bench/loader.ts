@@ -21,8 +21,12 @@ Workloads (default: all)
   checkpoint   save and load a distributed checkpoint of half the model's size
   msc          the same over TLS, compared with the manual's two profiles for multi-storage-client
   samples      list a prefix and read its objects of 100 KiB
-  files        write and read a file object, with obstore and s3fs; copy a folder, with s5cmd
-  download     cp and s5cmd: four files of the model's size; as many files as samples, of 100 KiB and of 4 KiB
+  files        write and read a file object, with obstore and s3fs
+  cp-model     cp beside s5cmd and floors, with the start of each command: upload a folder, download it, and repeat both.
+               The folder has four shards of half the model's size in all, and 200 files of 100 KiB
+  cp-large     the same with four files of the model's size in all
+  cp-samples   the same with as many files as samples, of 100 KiB
+  cp-small     the same with files of 4 KiB
   get          server CPU for a large GET over each transport, compared with four MinIO servers, which read from the page cache
 
 Libraries, at their defaults except for the endpoint, path-style addressing and the following

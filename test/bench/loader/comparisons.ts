@@ -6,8 +6,8 @@ import { s5cmdPath } from '../../provision/bench-peer.mjs';
 import { loaderPython, mscFolder, s3fsPython } from '../../provision/loader-bench.mjs';
 import { pythonFolder } from '../../provision/python-clients.mjs';
 import { packageFolder, packagePython } from '../../provision/python-package.mjs';
-import { DEFAULT_BUCKET, MIB } from '../loads.ts';
-import { generate, runClient, type Store, settle } from '../measure.ts';
+import { DEFAULT_BUCKET, KIB, MIB } from '../loads.ts';
+import { GENERATOR, generate, runClient, type Store, settle } from '../measure.ts';
 import { median } from '../median.ts';
 import { startMinio, startOpenLake } from '../stores.ts';
 import { FOUR_NODES } from '../workloads.ts';
@@ -27,7 +27,7 @@ type Entrant = { readonly name: string; readonly library: string; readonly trans
 
 const DRIVER = join(import.meta.dirname, 'driver.py');
 const FILES_DRIVER = join(import.meta.dirname, 'files.py');
-const DOWNLOADS_DRIVER = join(import.meta.dirname, 'downloads.py');
+const COPIES_DRIVER = join(import.meta.dirname, 'copies.py');
 const MSC_DRIVER = join(import.meta.dirname, 'msc.py');
 const STEP_LIMIT_SECONDS = 900;
 const READ_AHEAD_MIB = 128;
@@ -41,9 +41,9 @@ function checkpointMib({ modelMib }: Settings): number {
 }
 
 function driverOf(library: string, action: string): readonly string[] {
-  if (/^(fill|download) /.test(action)) return [join(pythonFolder, 'bin', 'python'), DOWNLOADS_DRIVER];
+  if (action.includes(' ')) return [join(pythonFolder, 'bin', 'python'), COPIES_DRIVER];
   if (action.endsWith('_msc')) return ['env', `PYTHONPATH=${packageFolder}:${mscFolder}`, packagePython, MSC_DRIVER];
-  return [library === 's3fs' ? s3fsPython : loaderPython, /_(file|folder)$/.test(action) ? FILES_DRIVER : DRIVER];
+  return [library === 's3fs' ? s3fsPython : loaderPython, action.endsWith('_file') ? FILES_DRIVER : DRIVER];
 }
 
 /** Runs one step in a new process, once the store has finished its background work. */
@@ -55,6 +55,7 @@ async function drive(settings: Settings, { library, transport, store }: Entrant,
     ...store.env,
     AWS_ENDPOINT_URL: store.endpoints[0] ?? '',
     BUCKET: DEFAULT_BUCKET,
+    GENERATOR: JSON.stringify([process.execPath, GENERATOR, ...store.endpoints.flatMap((endpoint) => ['--endpoint', endpoint])]),
     PYTHONPATH: packageFolder,
     PYTHONDONTWRITEBYTECODE: '1',
     RUNAI_STREAMER_S3_USE_VIRTUAL_ADDRESSING: '0',
@@ -142,37 +143,32 @@ async function files(settings: Settings): Promise<readonly Comparison[]> {
   await using store = await startOpenLake(settings.folder, FOUR_NODES);
   await prepare(settings, store);
   const [writes = [], reads = []] = await measure(settings, libraries(settings, store, ['obstore', 's3fs']), ['write_file', 'read_file']);
-  const [uploads = [], downloads = []] = await measure(settings, libraries(settings, store, ['s5cmd']), [
-    'upload_folder',
-    'download_folder',
-  ]);
-  const size = `${checkpointMib(settings)} MiB`;
   return [
-    { title: `Write a file object of ${size} in steps of 1 MiB`, contenders: writes },
+    { title: `Write a file object of ${checkpointMib(settings)} MiB in steps of 1 MiB`, contenders: writes },
     { title: 'Read it', contenders: reads },
-    {
-      title: `Upload a folder with four shards of ${size} in all and 200 small files, including the start of the command`,
-      contenders: uploads,
-    },
-    { title: 'Download it', contenders: downloads },
   ];
 }
 
-async function cpDownloads(settings: Settings): Promise<readonly Comparison[]> {
-  const { modelMib, samples } = settings;
-  const shapes = new Map([
-    [`4 files of ${modelMib} MiB`, `4x${modelMib * MIB}`],
-    [`${samples} files of 100 KiB`, `${samples}x${100 * 1024}`],
-    [`${samples} files of 4 KiB`, `${samples}x${4 * 1024}`],
-  ]);
+/** `groups`: numbers of files, and the bytes of each. */
+async function copies(settings: Settings, groups: readonly (readonly [number, number])[]): Promise<readonly Comparison[]> {
+  const shape = groups.map((group) => group.join('x')).join();
+  const what = groups.map(([count, bytes]) => `${count} files of ${bytes < MIB ? `${bytes / KIB} KiB` : `${bytes / MIB} MiB`}`);
   await using store = await startOpenLake(settings.folder, FOUR_NODES);
-  const comparisons: Comparison[] = [];
-  for (const [what, shape] of shapes) {
-    await prepare(settings, store, `fill ${shape}`);
-    const [contenders = []] = await measure(settings, libraries(settings, store, ['s5cmd']), [`download ${shape}`]);
-    comparisons.push({ title: `Download ${what} with cp, including the start of the command`, contenders });
-  }
-  return comparisons;
+  await prepare(settings, store, `fill ${shape}`);
+  const titles = new Map([
+    ['upload', `Upload ${what.join(' and ')}. Floor: the load generator stores them from memory`],
+    ['upload_again', 'Repeat the upload, against s5cmd sync. Floor: cksum reads the files'],
+    ['download', 'Download them. Floor: a loop writes the files from memory'],
+    ['download_again', 'Repeat the download, against s5cmd sync. Floor: cksum reads the files'],
+  ]);
+  const actions = [...titles.keys(), 'remove'].map((action) => `${action} ${shape}`);
+  const results = await measure(settings, libraries(settings, store, ['s5cmd', 'floor']), actions);
+  return [...titles.values()].map((title, index) => ({ title, contenders: results[index] ?? [] }));
+}
+
+function modelCopies(settings: Settings): Promise<readonly Comparison[]> {
+  const shards = [4, (checkpointMib(settings) / 4) * MIB] as const;
+  return copies(settings, [shards, [200, 100 * KIB]]);
 }
 
 async function largeGet(settings: Settings): Promise<readonly Comparison[]> {
@@ -197,6 +193,9 @@ export const WORKLOADS: ReadonlyMap<string, (settings: Settings) => Promise<read
   ['msc', mscCheckpoint],
   ['samples', dataset],
   ['files', files],
-  ['download', cpDownloads],
+  ['cp-model', modelCopies],
+  ['cp-large', (settings) => copies(settings, [[4, (settings.modelMib / 4) * MIB]])],
+  ['cp-samples', (settings) => copies(settings, [[settings.samples, 100 * KIB]])],
+  ['cp-small', (settings) => copies(settings, [[settings.samples, 4 * KIB]])],
   ['get', largeGet],
 ]);
