@@ -13,7 +13,7 @@ import torch
 from torch.utils.data import DataLoader, Subset
 
 from openlake import Client
-from openlake.torch import IterableDataset, MapDataset
+from openlake.torch import IterableDataset, MapDataset, write_index
 
 COUNT = 50
 URL = operator.attrgetter("url")
@@ -72,6 +72,39 @@ def test_the_rank_is_determined_at_each_use(prefix, samples, monkeypatch):
     monkeypatch.delenv("RANK")
     monkeypatch.delenv("WORLD_SIZE")
     assert list(pickle.loads(pickled)) == list(dataset) == list(samples)
+
+
+@pytest.mark.filterwarnings("ignore:WORLD_SIZE is 2")
+def test_ranks_that_certainly_repeat_samples_are_refused(prefix, samples, monkeypatch):
+    dataset = IterableDataset(prefix, URL)
+    monkeypatch.setenv("WORLD_SIZE", "2")
+    for loader in (dataset, DataLoader(dataset, num_workers=1, multiprocessing_context="fork")):
+        with pytest.raises(ValueError, match="WORLD_SIZE is 2, but there is no RANK"):
+            next(iter(loader))
+    assert list(IterableDataset(prefix, URL, rank=0, world_size=1)) == list(samples)
+    # A process that Lightning has launched looks at a sample before `fit`.
+    monkeypatch.setenv("LOCAL_RANK", "1")
+    monkeypatch.setenv("NODE_RANK", "0")
+    assert next(iter(dataset)) in samples
+    monkeypatch.setenv("RANK", "2")
+    with pytest.raises(ValueError, match="RANK is 2 and WORLD_SIZE is 2"):
+        iter(dataset)
+
+
+@pytest.mark.parametrize("sibling", ["train2/", "train-old/"])
+def test_a_prefix_that_also_matches_a_sibling_folder_is_refused(origin, prefix, sibling):
+    own = [origin.put_from(f"{prefix}train/{name}", b"").url for name in ("a", "b/c")]
+    write_index(prefix + "train", prefix + "index")
+    assert list(IterableDataset(prefix + "train", URL)) == own
+
+    other = origin.put_from(f"{prefix}{sibling}a", b"").url
+    for call in (IterableDataset, MapDataset, lambda source: write_index(source, prefix + "index")):
+        with pytest.raises(ValueError, match=f"also matches the folder '{prefix}{sibling}'"):
+            call(prefix + "train")
+    assert list(IterableDataset(prefix + "train", URL, index=prefix + "index")) == own
+    assert list(IterableDataset(prefix + "train/", URL)) == own
+    assert list(IterableDataset(prefix + "train", URL, select=lambda url: "/train/" in url)) == own
+    assert list(IterableDataset(prefix + "tra", URL)) == sorted([*own, other]), "the start of names, which is no folder"
 
 
 def test_a_set_of_urls_has_the_same_order_in_every_process(samples):

@@ -27,7 +27,7 @@ CASES = [
     *SAME_ORDER,
     "fabric",
     *(f"accelerate {mode} {name}" for mode in ("dispatched", "sharded") for name in ("plain", "workers", "split", "wrapped", "skipped")),
-    *(f"accelerate {name}" for name in ("spawned", "explicit ranks", "unprepared", "stopped")),
+    *(f"accelerate {name}" for name in ("spawned", "late workers", "explicit ranks", "unprepared", "stopped")),
     *(f"trainer {name}" for name in ("plain", "sharded workers", "map", "resumed after 2 steps", "resumed after 7 steps")),
 ]
 
@@ -81,11 +81,29 @@ def test_a_single_replica_gets_all_samples(ranks, case):
 
 
 def test_what_accelerate_gets_wrong_is_a_warning(ranks):
-    [first], [second], [third], [fourth] = ranks[0]["accelerate warnings"]
-    assert "divides the samples again" in first
-    assert "repeats the order" in second
-    assert "call set_epoch after a resume" in third
-    assert "remainder is 'drop'" in fourth
+    [first], [second], [third] = ranks[0]["accelerate warnings"]
+    assert "repeats the order" in first
+    assert "call set_epoch after a resume" in second
+    assert "remainder is 'drop'" in third
+
+
+def test_samples_that_accelerate_would_divide_again_are_an_error(ranks):
+    for rank in ranks:
+        dispatched, sharded = rank["accelerate errors"]
+        assert "world_size is 4" in dispatched and "world_size is 4" in sharded
+
+
+def test_the_trainer_of_a_single_process_takes_the_share_of_its_job(prefix, origin, tmp_path):
+    from transformers import Trainer, TrainingArguments
+
+    urls = [origin.put_from(f"{prefix}{number}", b"").url for number in range(8)]
+    dataset = IterableDataset(urls, lambda sample: {"input": [float(sample.url[-1])]}, rank=1, world_size=4)
+    trainer = Trainer(torch.nn.Linear(1, 1), TrainingArguments(tmp_path, use_cpu=True, report_to="none"), train_dataset=dataset)
+    with warnings.catch_warnings():
+        warnings.simplefilter("error", RuntimeWarning)
+        loader = trainer.get_train_dataloader()
+        assert trainer.num_examples(loader) == 2
+        assert [batch["input"].tolist() for batch in loader] == [[[1], [5]]]
 
 
 def test_the_trainer_predicts_each_sample_once(ranks):

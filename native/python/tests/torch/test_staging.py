@@ -2,6 +2,7 @@
 
 import collections
 import dataclasses
+import importlib
 import pickle
 import re
 import threading
@@ -15,7 +16,7 @@ from local_cluster import ROOT, wait_until
 from torch.distributed.tensor import DTensor, Shard, init_device_mesh
 from torch.distributed.tensor._shards_wrapper import LocalShardsWrapper
 
-from openlake.torch import StorageReader, StorageWriter, _staging, release_staging_memory
+from openlake.torch import StorageReader, StorageWriter, _minimum_release, _staging, release_staging_memory
 
 pytestmark = pytest.mark.filterwarnings("ignore:torch.distributed is")
 
@@ -161,3 +162,11 @@ def test_a_dtensor_over_another_subclass_is_left_to_pytorch(prefix):
         dist.destroy_process_group()
     dcp.load(state := {"a": torch.zeros(4, 2)}, storage_reader=StorageReader(prefix))
     assert state["a"].eq(1).all()
+
+
+def test_a_pytorch_that_would_not_copy_the_state_is_refused(monkeypatch):
+    monkeypatch.setattr(torch, "__version__", "2.3.1+cpu")
+    with pytest.raises(ImportError, match=r"2\.3\.1\+cpu: expected 2\.4 or newer"):
+        importlib.reload(_minimum_release)
+    monkeypatch.setattr(torch, "__version__", "2.4.0a0+f70bd71")
+    importlib.reload(_minimum_release)

@@ -3,6 +3,7 @@
 Frameworks are imported in functions, because a spawned worker imports this file.
 """
 
+import functools
 import itertools
 import json
 import multiprocessing
@@ -13,7 +14,7 @@ from pathlib import Path
 
 import torch
 import torch.distributed as dist
-from torch.utils.data import DataLoader, get_worker_info
+from torch.utils.data import DataLoader
 
 from openlake.torch import IterableDataset, MapDataset
 
@@ -37,23 +38,23 @@ class Wrapper(torch.utils.data.IterableDataset):
         yield from self.dataset
 
 
-class FirstWorker:
-    """Makes the first epoch outlast the start of this rank's first worker.
+def with_late_workers(prepared):
+    """The epochs of a loader whose persistent workers, on the second rank, begin the first epoch only after the next has been set."""
+    may_begin = multiprocessing.get_context("fork").Event()
+    loader = prepared({**PERSISTENT, "worker_init_fn": lambda _: dist.get_rank() == 0 or may_begin.wait(600)})
 
-    If Accelerate dispatches the batches, only rank 0 waits for its workers. A persistent worker of another rank that starts after the
-    first epoch sees the second epoch twice, and warns of a repeated order, although its samples are never used.
-    """
+    def begin():
+        loader.set_epoch(1)
+        may_begin.set()
 
-    def __init__(self):
-        self.has_begun = multiprocessing.get_context("fork").Event()
+    return epochs_of(loader, after_epoch=begin)
 
-    def decode(self, sample):
-        if get_worker_info().id == 0:
-            self.has_begun.set()
-        return decode(sample)
 
-    def wait(self):
-        assert self.has_begun.wait(600), "the first worker has read no sample"
+def error_of(run):
+    try:
+        run()
+    except ValueError as error:
+        return str(error)
 
 
 def warnings_of(run):
@@ -172,17 +173,17 @@ def with_accelerate(prefix):
         assert accelerator.num_processes == 2
         return accelerator.prepare(DataLoader(dataset, batch, **options))
 
-    def dataset(transform=decode, **options):
-        return IterableDataset(prefix, transform, shuffle=True, **options)
+    def dataset(**options):
+        return IterableDataset(prefix, decode, shuffle=True, **options)
 
     for mode, dispatch in (("dispatched", None), ("sharded", False)):
         for name, options in (("plain", {}), ("workers", WORKERS)):
             yield f"accelerate {mode} {name}", epochs_of(prepared(dataset(), options, dispatch_batches=dispatch))
-        first_worker = FirstWorker()
-        split = prepared(dataset(first_worker.decode), PERSISTENT, 2 * BATCH, dispatch_batches=dispatch, split_batches=True)
+        split = prepared(dataset(), PERSISTENT, 2 * BATCH, dispatch_batches=dispatch, split_batches=True)
         # Accelerate rounds the length of its shard up as if batches were not split.
-        yield f"accelerate {mode} split", epochs_of(split, has_length=dispatch is None, after_epoch=first_worker.wait)
+        yield f"accelerate {mode} split", epochs_of(split, has_length=dispatch is None)
         yield f"accelerate {mode} wrapped", epochs_of(prepared(Wrapper(dataset()), WORKERS, dispatch_batches=dispatch), has_length=False)
+    yield "accelerate late workers", with_late_workers(lambda options: prepared(dataset(), options))
     yield "accelerate spawned", epochs_of(prepared(dataset(), SPAWNED))
     yield "accelerate explicit ranks", epochs_of(prepared(dataset(rank=dist.get_rank(), world_size=2), {}))
     unprepared = DataLoader(dataset(), BATCH, **WORKERS)
@@ -212,12 +213,13 @@ def with_accelerate(prefix):
     assert rest(told) == rest(begun)
     stopped = prepared(dataset(), {})
     wrong = [
-        lambda: len(prepared(dataset(rank=0, world_size=4), {})),
         lambda: [next(iter(stopped)) for _ in range(EPOCHS)],
         lambda: rest(prepared(dataset(), {})),
         lambda: len(prepared(dataset(remainder="drop"), {})),
     ]
     yield "accelerate warnings", [warnings_of(run) for run in wrong]
+    divided_twice = [prepared(dataset(rank=0, world_size=4), {}, dispatch_batches=dispatch) for dispatch in (None, False)]
+    yield "accelerate errors", [error_of(functools.partial(epochs_of, each)) for each in divided_twice]
 
 
 def with_trainer(prefix, folder):

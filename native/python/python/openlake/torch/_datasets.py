@@ -22,6 +22,7 @@ from ._listing import Listing, encode
 from ._loop import Loop, find_loop, is_counted_by_trainer, is_epoch_set_by_accelerate, is_iterated_by_accelerate
 from ._order import shuffled
 from ._process import client_or_default, warn
+from ._shares import Ranks, choose_ranks, is_launched_by_lightning, missing_rank
 from ._sources import listing_of
 from ._tensors import batches
 from ._worker_state import WorkerState
@@ -147,6 +148,7 @@ class MapDataset(torch.utils.data.Dataset[Any]):
 
     Args:
         source: A prefix, which is listed once, or the URLs or `ObjectInfo` of the objects. One with a version ID is read in that version.
+            A prefix that matches both its folder and a sibling folder, as `train` matches `train/` and `train2/`, raises ValueError.
         transform: Turns a `Sample` into what the dataset returns.
         select: A predicate on URLs.
         index: The URL that `write_index` has written for the prefix, which is then not listed.
@@ -185,6 +187,7 @@ class IterableDataset(torch.utils.data.IterableDataset[Any]):
     """Streams objects and reads ahead. Each rank and each DataLoader worker gets its own share.
 
     The ranks are determined at each use. Under Accelerate and the Trainer of transformers, which divide the samples, it yields all.
+    It raises ValueError if the ranks would certainly lose or repeat samples.
 
     Args:
         source: As for `MapDataset`. All ranks must see the same objects.
@@ -285,27 +288,25 @@ class IterableDataset(torch.utils.data.IterableDataset[Any]):
         loop = find_loop(self if type(self).__iter__ is IterableDataset.__iter__ else None)
         return loop if loop.has_loader or not self._spawning_loop.has_loader else self._spawning_loop
 
-    def _rank_and_world_size(self, loop: Loop) -> tuple[int, int]:
+    def _rank_and_world_size(self, loop: Loop, is_reading: bool) -> Ranks:
         of_job = self._worker_state.ranks()
-        if loop.expects_all and self._ranks in (None, of_job):
-            if self._remainder != "pad" and of_job is not None and of_job[1] > 1:
+        ranks = choose_ranks(self._ranks, of_job, loop)
+        has_peers = of_job is not None and of_job[1] > 1
+        if loop.expects_all:
+            if self._remainder != "pad" and has_peers and self._ranks in (None, of_job):
                 warn(f"remainder is {self._remainder!r}, but has no effect where Accelerate divides the samples: use drop_last instead")
-            return 0, 1
-        if self._ranks is not None:
-            if loop.expects_all and self._ranks[1] > 1:
-                warn(f"world_size is {self._ranks[1]}, and Accelerate divides the samples again, so most are never used: omit it")
-            return self._ranks
-        if loop.ranks is not None:
-            return loop.ranks
-        if of_job is None and os.environ.get("WORLD_SIZE", "1") not in ("", "1"):
-            warn("WORLD_SIZE is set, but there is no RANK and no process group yet, so this process gets all samples of the dataset")
-        is_detached = torch.utils.data.get_worker_info() is not None or threading.current_thread() is not threading.main_thread()
-        if of_job is not None and of_job[1] > 1 and is_detached and not loop.has_loader and "accelerate" in sys.modules:
-            warn("cannot tell whether Accelerate divides the samples of this dataset again: if it does, pass rank=0 and world_size=1")
-        return of_job or (0, 1)
+        elif self._ranks is None and loop.ranks is None:
+            if of_job is None and (problem := missing_rank(os.environ)):
+                if is_reading and not is_launched_by_lightning(os.environ):
+                    raise ValueError(problem)
+                warn(problem)
+            is_detached = torch.utils.data.get_worker_info() is not None or threading.current_thread() is not threading.main_thread()
+            if has_peers and is_detached and not loop.has_loader and "accelerate" in sys.modules:
+                warn("cannot tell whether Accelerate divides the samples of this dataset again: if it does, pass rank=0 and world_size=1")
+        return ranks
 
-    def _positions_of_rank(self, loop: Loop) -> range:
-        (rank, world_size), count = self._rank_and_world_size(loop), len(self._objects)
+    def _positions_of_rank(self, loop: Loop, is_reading: bool = False) -> range:
+        (rank, world_size), count = self._rank_and_world_size(loop, is_reading), len(self._objects)
         total = {"pad": count + -count % world_size, "drop": count - count % world_size, "uneven": count}[self._remainder]
         return range(rank, total, world_size)
 
@@ -332,7 +333,7 @@ class IterableDataset(torch.utils.data.IterableDataset[Any]):
 
     def __iter__(self) -> Iterator[Any]:
         loop, worker, count = self._advance(self._find_loop()), torch.utils.data.get_worker_info(), len(self._objects)
-        positions = self._positions_of_rank(loop)[loop.used_samples :]
+        positions = self._positions_of_rank(loop, is_reading=True)[loop.used_samples :]
         # Workers take turns by whole batches, so that the loader has the same batches, and as many, as without workers.
         first, workers, run = (0, 1, 1) if worker is None else (worker.id, worker.num_workers, loop.batch_samples)
         if first == 0 and loop.resume_problem is not None:

@@ -28,10 +28,12 @@ class Loop:
     has_length: bool = True
     # Whether the caller takes the dataset for that of all ranks.
     expects_all: bool = False
+    # Whether Accelerate gives each rank a part of what the dataset yields.
+    divides_samples: bool = False
     # The rank and the size of Lightning's data parallel group.
     ranks: tuple[int, int] | None = None
     epoch: int | None = None
-    # Whether a repeated order is harmless: in an evaluation, and in an iteration that Lightning may discard.
+    # Whether a repeated order is harmless: in an evaluation, and in an iteration that a framework may discard.
     may_repeat: bool = False
     # Of an epoch that Lightning resumes: its number, and the samples of this rank that were used before the checkpoint.
     resumed_epoch: int | None = None
@@ -103,13 +105,19 @@ def find_loop(source: object = None) -> Loop:
             loop.skips_batches = bool(getattr(caller, "skip_batches", 0))
         if "IterableDatasetShard" in names:
             loop.expects_all = True
+            loop.divides_samples |= caller.num_processes > 1
         elif "DataLoaderDispatcher" in names:
-            loop.expects_all |= caller.state.num_processes > 1
+            loop.divides_samples |= caller.state.num_processes > 1
+            loop.expects_all |= loop.divides_samples
+            # Only the samples of the first rank are used. The others do not wait for their workers, which may so miss an epoch.
+            loop.may_repeat |= caller.state.process_index > 0
             loop.epoch = getattr(caller, "iteration", None)
         elif "DataLoaderShard" in names:
             # With a mesh that has only tensor parallelism, there is no shard, and all ranks need the same samples.
             has_mesh = getattr(caller, "torch_device_mesh", None) is not None
-            loop.expects_all |= has_mesh or "IterableDatasetShard" in _class_names(caller.dataset)
+            has_shard = "IterableDatasetShard" in _class_names(caller.dataset)
+            loop.expects_all |= has_mesh or has_shard
+            loop.divides_samples |= has_shard and caller.dataset.num_processes > 1
             loop.epoch = getattr(caller, "iteration", None)
         elif "_FabricDataLoader" in names and hasattr(caller, "_num_iter_calls"):
             loop.epoch = max(caller._num_iter_calls - 1, 0)

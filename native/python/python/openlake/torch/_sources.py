@@ -1,9 +1,10 @@
 """Gets the listing of a dataset's prefix: from the store once for all ranks that ask at the same time, or from an index."""
 
+import bisect
 import io
 import itertools
 import os
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import IO
 
 from .. import Client, ObjectInfo
@@ -29,6 +30,31 @@ def _objects(client: Client, prefix: str) -> Iterator[ObjectInfo]:
 def _listed(client: Client, prefix: str) -> Iterator[Entry]:
     # Consoles and file system gateways create an empty object for each folder.
     return ((info.url, info.size) for info in _objects(client, prefix) if info.size > 0 or not info.url.endswith("/"))
+
+
+def _without_siblings(prefix: str, entries: Iterable[Entry]) -> Iterator[Entry]:
+    """Passes the entries on, but raises once it has seen both the folder that the prefix names and another folder that it matches."""
+    own, sibling, has_own = f"{prefix}/", None, False
+    for entry in entries:
+        name, separator, _ = entry[0][len(prefix) :].partition("/")
+        if separator and name:
+            sibling = f"{prefix}{name}/"
+        elif separator:
+            has_own = True
+        if has_own and sibling and not prefix.endswith("/"):
+            remedy = "To read several folders, give their parent and select"
+            raise ValueError(f"the prefix is {prefix!r}, which also matches the folder {sibling!r}: expected {own!r}. {remedy}")
+        yield entry
+
+
+def _refuse_siblings(prefix: str, listing: Listing) -> None:
+    """A listing is sorted, so it skips the folder itself, which may have millions of objects."""
+    # "0" is the character after "/".
+    start, end = (bisect.bisect_left(listing, (prefix + character, 0)) for character in "/0")
+    if start < end and not prefix.endswith("/"):
+        positions = itertools.chain(range(start + 1), range(end, len(listing)))
+        for _ in _without_siblings(prefix, map(listing.__getitem__, positions)):
+            pass
 
 
 def _spooled(identity: object, write: Callable[[IO[bytes]], None], name: str = "the listing") -> Listing:
@@ -78,9 +104,14 @@ def _read_index(client: Client, prefix: str, url: str) -> Listing:
 
 
 def listing_of(client: Client, prefix: str, index: str | None, select: Callable[[str], bool] | None) -> Listing:
-    whole = _list_once(client, prefix) if index is None else _read_index(client, prefix, index)
-    if select is None:
-        return whole
+    listing = _list_once(client, prefix) if index is None else _read_index(client, prefix, index)
+    if select is not None:
+        listing = _selected(listing, select)
+    _refuse_siblings(prefix, listing)
+    return listing
+
+
+def _selected(whole: Listing, select: Callable[[str], bool]) -> Listing:
     # Functions cannot be compared, so each process applies its own. It does so once, because a predicate may have a state.
     accepted = bytes(bool(select(url)) for url, _ in whole)
     return _spooled(None, lambda file: file.writelines(encode(whole[each] for each in itertools.compress(range(len(whole)), accepted))))
@@ -96,12 +127,12 @@ def write_index(prefix: str, url: str, *, client: Client | None = None) -> None:
 
     Raises:
         FileNotFoundError: The prefix has no objects.
-        ValueError: `url` is below the prefix, where it would be a sample.
+        ValueError: `url` is below the prefix, where it would be a sample. Or the prefix also matches a sibling of its folder.
     """
     if url.startswith(prefix):
         raise ValueError(f"url is {url!r}: expected one that does not start with {prefix!r}, because the index would be a sample")
     client = client_or_default(client)
-    entries = _listed(client, prefix)
+    entries = _without_siblings(prefix, _listed(client, prefix))
     if (first := next(entries, None)) is None:
         raise FileNotFoundError(f"{prefix} has no objects")
     with client.open(url, "wb") as file:
