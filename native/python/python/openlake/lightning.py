@@ -97,14 +97,21 @@ class ModelCheckpoint(_ModelCheckpoint):
     """Lightning's callback, with its arguments. It treats a folder in a bucket as Lightning treats a local one.
 
     `ckpt_path="last"` finds the checkpoint of `save_last`. Neither the checkpoint that a run has resumed from, nor one outside `dirpath`,
-    is deleted.
+    is deleted. With `AsyncCheckpointIO`, a checkpoint stays until its successor is stored.
     """
+
+    # The checkpoints that are due for deletion, each with its successor.
+    _replaced: tuple[tuple[str, str], ...] = ()
 
     def setup(self, trainer: Any, pl_module: Any, stage: str) -> None:
         warn_if_untested(_ModelCheckpoint.__module__.partition(".")[0])
         super().setup(trainer, pl_module, stage)
         # Lightning has listed the folder. With that listing, s3fs would not find the checkpoints that CheckpointIO writes.
         self._fs.invalidate_cache()
+
+    def teardown(self, trainer: Any, pl_module: Any, stage: str) -> None:
+        super().teardown(trainer, pl_module, stage)
+        self._remove_replaced(trainer)
 
     def _find_last_checkpoints(self, trainer: Any) -> set[str]:
         """Lightning returns the names of a listing, which have no scheme, and then looks for them on the local disk."""
@@ -124,4 +131,24 @@ class ModelCheckpoint(_ModelCheckpoint):
             return bool(super()._should_remove_checkpoint(trainer, previous, current))
         folder = _url_of(self.dirpath)
         is_own = folder is not None and url.startswith(f"{folder.rstrip('/')}/")
-        return is_own and url not in (_url_of(current), _url_of(trainer.ckpt_path))
+        if not is_own or url in (_url_of(current), _url_of(trainer.ckpt_path)):
+            return False
+        if isinstance(trainer.strategy.checkpoint_io, CheckpointIO):
+            return True
+        # Another plugin may return from a save that is still running, or has failed.
+        if trainer.is_global_zero:
+            self._replaced += ((previous, current),)
+            self._remove_replaced(trainer)
+        return False
+
+    def _remove_replaced(self, trainer: Any) -> None:
+        """In order, because a successor may be due for deletion itself."""
+        while self._replaced:
+            previous, successor = self._replaced[0]
+            self._fs.invalidate_cache()
+            if not self._fs.exists(successor):
+                return
+            self._replaced = self._replaced[1:]
+            # A later save may have taken the name again.
+            if previous not in (self.best_model_path, self.last_model_path, *self.best_k_models):
+                trainer.strategy.remove_checkpoint(previous)

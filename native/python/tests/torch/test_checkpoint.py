@@ -123,7 +123,7 @@ def test_an_overwrite_that_is_interrupted_at_any_request_leaves_a_whole_checkpoi
         observed.before = die
         with pytest.raises(dcp.CheckpointException):
             save(observed, prefix, 2)
-        deleted += delete_incomplete(prefix, client=client)
+        deleted += delete_incomplete(prefix, min_age_seconds=0, client=client)
         assert len(urls(client, prefix)) == objects
         assert_loads(client, prefix, 2 if allowed > commit else 1)
     assert deleted

@@ -231,7 +231,8 @@ def test_only_the_metadata_depends_on_one_set(two_sets, monkeypatch, caplog):
 
     two_sets.start_killed_nodes()
     save(client, url, 5)
-    assert delete_incomplete(stuck, client=client) and delete_checkpoint(old, client=client) and delete_checkpoint(older, client=client)
+    assert delete_incomplete(stuck, min_age_seconds=0, client=client)
+    assert delete_checkpoint(old, client=client) and delete_checkpoint(older, client=client)
     assert [stored(each) for each in (url, stuck, old, older)] == [(OBJECTS + 2, 0), (OBJECTS + 2, 0), (0, 0), (0, 0)]
     assert_loads(client, url, 5)
 

@@ -1,8 +1,10 @@
 """Lightning's checkpoints in a bucket, compared with those in a local folder."""
 
 import argparse
+import contextlib
 import os
 import pickle
+import threading
 from pathlib import Path
 
 import lightning
@@ -120,3 +122,32 @@ def test_s3fs_finds_the_checkpoints_of_this_process(bucket):
         model = fit(callback := ModelCheckpoint(f"s3://{bucket}/run", save_last=True), epochs, resume)
         for path in (callback.best_model_path, callback.last_model_path):
             assert torch.equal(Model.load_from_checkpoint(path).layer.weight, model.layer.weight)
+
+
+@pytest.mark.parametrize(("stored_saves", "kept"), [(1, "epoch=0-step=2.ckpt"), (3, "epoch=2-step=6.ckpt")])
+def test_a_checkpoint_stays_until_its_successor_has_been_saved_in_the_background(client, bucket, stored_saves, kept):
+    has_saved, has_trained = threading.Event(), threading.Event()
+
+    class Slow(CheckpointIO):
+        saves = 0
+
+        def save_checkpoint(self, *arguments, **options):
+            self.saves += 1
+            assert self.saves == 1 or has_trained.wait(600)
+            if self.saves > stored_saves:
+                raise InterruptedError
+            super().save_checkpoint(*arguments, **options)
+            has_saved.set()
+
+    class Pacing(lightning.Callback):
+        def on_train_epoch_start(self, trainer, module):
+            assert trainer.current_epoch == 0 or has_saved.wait(600)
+
+        def on_train_end(self, trainer, module):
+            has_trained.set()
+
+    callbacks = [Pacing(), ModelCheckpoint(f"openlake://{bucket}/run")]
+    trainer = lightning.Trainer(plugins=[AsyncCheckpointIO(Slow())], callbacks=callbacks, max_epochs=3, logger=False)
+    with contextlib.suppress(InterruptedError):
+        trainer.fit(Model(), LOADER)
+    assert names_below(client, f"s3://{bucket}/run/") == [kept]

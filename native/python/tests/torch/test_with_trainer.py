@@ -159,6 +159,17 @@ def test_nothing_is_deleted_behind_a_checkpoint_that_has_lost_a_file(client, obs
     assert steps_in(client, prefix) == [1, 2]
 
 
+def test_an_upload_that_has_lost_a_file_is_not_committed(client, observed, prefix, tmp_path):
+    def lose(method, *arguments):
+        if f"{prefix}checkpoint-2/config.json" in arguments:
+            client.delete(f"{prefix}checkpoint-2/optimizer.pt")
+
+    observed.before = lose
+    with pytest.raises(FileNotFoundError, match=r"optimizer\.pt was deleted during the upload"):
+        train(prefix, tmp_path, client=observed, max_steps=2, save_total_limit=1)
+    assert client.exists(f"{prefix}checkpoint-{step}/_SUCCESS" for step in (1, 2)) == [True, False]
+
+
 def test_a_run_under_a_new_url_takes_the_best_checkpoint_along(client, prefix, tmp_path):
     train_with_best(f"{prefix}old", tmp_path / "first", 1, max_steps=3, save_total_limit=2)
     train_with_best(f"{prefix}new", tmp_path / "second", 1, resume=str(tmp_path / "first/checkpoint-3"), save_total_limit=2)

@@ -1,8 +1,9 @@
 """PyTorch on OpenLake: safetensors models, distributed checkpoints and datasets. The manual is docs/operating/pytorch.md."""
 
 from . import _minimum_release  # noqa: F401 (first, because the other modules fail obscurely with an old PyTorch)
+from ._checkpoint_deletion import delete_checkpoint, delete_incomplete
 from ._checkpoint_reader import StorageReader
-from ._checkpoint_writer import BackgroundStager, StorageWriter, delete_checkpoint, delete_incomplete
+from ._checkpoint_writer import BackgroundStager, StorageWriter
 from ._datasets import IterableDataset, MapDataset, Sample
 from ._header import SafetensorsError
 from ._iterate import iter_tensors

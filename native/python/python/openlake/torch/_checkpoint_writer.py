@@ -1,17 +1,15 @@
-"""Saves distributed checkpoints, and deletes the data that no checkpoint refers to."""
+"""Saves distributed checkpoints: each rank uploads its data, and then the coordinator commits."""
 
 import concurrent.futures
 import contextlib
 import functools
 import io
-import logging
 import math
 import os
-import re
 import uuid
 from collections import deque
 from collections.abc import Sequence
-from typing import Any, NamedTuple
+from typing import Any
 
 import torch
 import torch.distributed.checkpoint.storage as storage
@@ -20,38 +18,20 @@ from torch.distributed.checkpoint.planner import SavePlan, SavePlanner, WriteIte
 from torch.distributed.checkpoint.staging import AsyncStager
 from torch.futures import Future
 
-from .. import Client, OpenLakeError
-from .._errors import failed
+from .. import Client
 from .._threads import Workers, result_of
-from .._write_quorum import refuses_writes
-from ._checkpoint_format import (
-    DATA_NAME,
-    METADATA_NAME,
-    Leftover,
-    Location,
-    data_names,
-    encode_metadata,
-    entry_of,
-    envelope,
-    is_checkpoint_url,
-    leftovers_of,
-    prefix_of,
-)
-from ._late_requests import commit_once, delete_once
+from ._checkpoint_commit import commit
+from ._checkpoint_format import METADATA_NAME, Leftover, Location, entry_of, envelope, is_checkpoint_url, prefix_of
 from ._outages import delete_available, write_under_any_name
-from ._process import Progress, client_or_default, error_code, progress_bar, warn_if_cache
+from ._process import Progress, client_or_default, progress_bar
 from ._staging import State, release_staging_memory, stage, stage_in_background
 from ._tensors import batches, check_memory, is_plain, relaxed_capture
 from ._transfer import Part, export_parts, size_of
-
-_log = logging.getLogger("openlake")
 
 # Also bounds the copies of tensors that are not contiguous.
 _OBJECT_BYTES = 1 << 30
 # The last parts of one object overlap the first of the next.
 _PARALLEL_OBJECTS = 2
-# Of FileSystemWriter and its subclasses.
-_OTHER_DATA_NAME = re.compile(r"__\d+_\d+\.distcp")
 # The attribute of an entry by which a rank tells the coordinator of its leftovers.
 _LEFTOVERS = "openlake_leftovers"
 
@@ -157,51 +137,12 @@ def _take_failed_uploads(results: list[storage.WriteResult]) -> set[Leftover]:
     return failed_uploads
 
 
-class _Previous(NamedTuple):
-    """What the metadata of the checkpoint that a save replaces names."""
-
-    data: set[str]
-    leftovers: set[Leftover]
-
-
-def _read_previous(client: Client, prefix: str) -> _Previous:
-    try:
-        encoded = client.get(prefix + METADATA_NAME)
-        return _Previous(data_names(encoded) or set(), leftovers_of(encoded))
-    except (FileNotFoundError, PermissionError):
-        # Without the permission to list, S3 reports a missing key as denied.
-        pass
-    except (OSError, ValueError) as error:
-        _log.warning("Cannot read the previous checkpoint at %s, so its data is not deleted: %s", prefix, error)
-    return _Previous(set(), set())
-
-
-def _delete_earlier_leftovers(client: Client, prefix: str, leftovers: set[Leftover]) -> list[Leftover]:
-    """Returns those that the new metadata must list again."""
-    try:
-        return delete_available(client, prefix, leftovers, if_present=True)
-    except OSError as error:
-        _log.warning("Cannot delete the data that earlier saves have left at %s: %s", prefix, error)
-        # They are not listed again, or the list would grow with each save that may not delete.
-        return []
-
-
-def _delete_unused(client: Client, prefix: str, unused: set[Leftover], remaining: int) -> None:
-    """After the commit, so a failure is only logged. `remaining` is the number of earlier leftovers that stay."""
-    try:
-        remaining += len(delete_available(client, prefix, unused))
-    except OSError as error:
-        _log.warning("Saved the checkpoint %s, but cannot delete the data of the previous one: %s", prefix, error)
-    if remaining:
-        message = "Saved the checkpoint %s. Up to %d unused objects in unavailable erasure sets stay until the next save"
-        _log.warning(message, prefix, remaining)
-
-
 class StorageWriter(storage.StorageWriter, AsyncStager):
     """For `torch.distributed.checkpoint.save` and `async_save`. Uploads tensors from their own memory.
 
     A checkpoint becomes visible atomically, after every rank has stored its data. Until then, the checkpoint that it replaces is intact.
-    Data objects avoid an erasure set that is unavailable.
+    If data has been deleted meanwhile, the save fails; only a job that may neither read nor list cannot check that. Data objects avoid an
+    erasure set that is unavailable.
 
     For `async_save`, it copies the state to host memory, and the caller may change its tensors when that call returns. The process keeps
     that memory, pinned if the state is on a GPU, until `release_staging_memory`. A save waits until the previous one has ended.
@@ -269,24 +210,10 @@ class StorageWriter(storage.StorageWriter, AsyncStager):
         return future
 
     def finish(self, metadata: Metadata, results: list[list[storage.WriteResult]]) -> None:
-        client = client_or_default(self._client)
-        prefix = prefix_of(self.checkpoint_id)
         all_results = [result for of_rank in results for result in of_rank]
         metadata.storage_data = {result.index: result.storage_data for result in all_results}
         metadata.storage_meta = self.storage_meta()
-        names = {entry.relative_path for entry in metadata.storage_data.values()}
-        failed_uploads = _take_failed_uploads(all_results)
-
-        previous = _read_previous(client, prefix)
-        # Only these, and not all unreferenced objects: those may belong to a concurrent save that commits later.
-        replaced = {Leftover(name) for name in previous.data - names}
-        unused = failed_uploads | replaced
-        remaining = _delete_earlier_leftovers(client, prefix, previous.leftovers)
-
-        encoded = encode_metadata(metadata, names, leftovers={*unused, *remaining})
-        written = commit_once(lambda: client.put_from(prefix + METADATA_NAME, encoded))
-        _delete_unused(client, prefix, unused, len(remaining))
-        warn_if_cache(client, prefix, written)
+        commit(client_or_default(self._client), prefix_of(self.checkpoint_id), metadata, _take_failed_uploads(all_results))
 
 
 class BackgroundStager(AsyncStager):
@@ -309,74 +236,3 @@ class BackgroundStager(AsyncStager):
     def close(self) -> None:
         """As `release_staging_memory`."""
         release_staging_memory()
-
-
-def _read_metadata(client: Client, prefix: str) -> bytes | None:
-    try:
-        return client.get(prefix + METADATA_NAME)
-    except FileNotFoundError as error:
-        if error_code(error) != "NoSuchKey":
-            raise
-        return None
-
-
-def _delete_data(client: Client, prefix: str, names: set[str], metadata: bytes | None) -> list[str]:
-    """Also removes the failed uploads that the metadata names, which a listing may not show. Returns the URLs of the deleted names."""
-    objects = {name: Leftover(name) for name in names} | {each.name: each for each in leftovers_of(metadata or b"") if each.has_failed}
-    left = {each.name for each in delete_available(client, prefix, objects.values())}
-    if left:
-        _log.warning("Up to %d unused objects at %s are in unavailable erasure sets. Repeat the deletion later", len(left), prefix)
-    return [prefix + name for name in sorted(names - left)]
-
-
-def delete_incomplete(url: str, *, client: Client | None = None) -> list[str]:
-    """Deletes the data that interrupted saves left at a checkpoint's URL, and returns its URLs. No save to it may be in progress.
-
-    Args:
-        url: The checkpoint's prefix.
-        client: By default, a client that is configured by the environment.
-
-    Raises:
-        OpenLakeError: The erasure set of its metadata is unavailable, so a failed commit may yet take effect.
-        ValueError: Its metadata is not from `StorageWriter`, so any data may be in use.
-    """
-    client, prefix = client_or_default(client), prefix_of(url)
-    names = set(filter(DATA_NAME.fullmatch, (entry.url[len(prefix) :] for entry in client.list(prefix))))
-    metadata = _read_metadata(client, prefix)
-    referenced = set() if metadata is None else data_names(metadata)
-    if referenced is None and names:
-        problem = "has no list of data objects, so any of them may be in use"
-        raise ValueError(f"{prefix}{METADATA_NAME} {problem}: expected metadata as StorageWriter wrote it. Nothing was deleted")
-    unused = names.difference(referenced or ())
-    if unused and refuses_writes(client, prefix + METADATA_NAME):
-        problem = "is in an unavailable erasure set, where the commit of a failed save may yet take effect"
-        raise failed(f"{prefix}{METADATA_NAME} {problem}. Nothing was deleted; try again later", "ServiceUnavailable")
-    return _delete_data(client, prefix, unused, metadata)
-
-
-def delete_checkpoint(url: str, *, client: Client | None = None) -> list[str]:
-    """Deletes a checkpoint and what interrupted saves left, and returns the URLs. Other objects stay. No save may be in progress.
-
-    Args:
-        url: The checkpoint's prefix.
-        client: By default, a client that is configured by the environment.
-    """
-    client, prefix = client_or_default(client), prefix_of(url)
-    metadata = None
-    # It only adds to the listing, so a damaged one does not prevent the deletion.
-    with contextlib.suppress(OSError):
-        metadata = _read_metadata(client, prefix)
-    try:
-        names = {info.url[len(prefix) :] for info in client.list_folder(prefix)[0]}
-    except OpenLakeError as error:
-        # A listing needs every erasure set.
-        if (used := data_names(metadata or b"")) is None:
-            raise
-        _log.warning("Cannot list %s, so only the data of its checkpoint is deleted. Repeat the deletion later: %s", prefix, error)
-        names = {METADATA_NAME, *used}
-    deleted = [prefix + METADATA_NAME] if METADATA_NAME in names else []
-    # First, so that no reader finds a checkpoint that lacks data.
-    if deleted:
-        delete_once(client, deleted[0])
-    data = {name for name in names if DATA_NAME.fullmatch(name) or _OTHER_DATA_NAME.fullmatch(name)}
-    return deleted + _delete_data(client, prefix, data, metadata)

@@ -43,8 +43,8 @@ def download_with_best(run: Run, output_dir: Path, step: int, stored: Mapping[in
 def _download(run: Run, output_dir: Path, step: int, checkpoint: Stored) -> Path:
     client = run.client
     folder = output_dir / folder_name(step)
-    paths = {name: local_path(str(folder), name) for name in checkpoint.listed}
-    in_parallel(lambda name: client.download_file(run.url(step, name), paths[name]), list(paths))
+    paths = {key: local_path(str(folder), name) for name, key in checkpoint.files.items()}
+    in_parallel(lambda key: client.download_file(run.url(step, key), paths[key]), list(paths))
 
     # The Trainer would prefer a leftover model.safetensors to the shards of this checkpoint.
     downloaded = set(map(Path, paths.values()))

@@ -1,7 +1,9 @@
-"""Lists and deletes the checkpoints of one run in a bucket."""
+"""Lists, commits and deletes the checkpoints of one run in a bucket."""
 
 from ..._client import Client, client_or_default
+from ..._errors import not_found
 from ..._threads import in_parallel
+from .._process import warn, warn_if_cache
 from .stored import CLAIM, MARKER, Stored, folder_name, step_of, steps_to_delete
 
 _DELETE_THREADS = 16
@@ -41,6 +43,15 @@ class Run:
     def put_empty(self, step: int, name: str) -> None:
         self.client.put_from(self.url(step, name), b"")
 
+    def write_marker(self, step: int, names: set[str]) -> None:
+        present = {info.url.removeprefix(self.url(step)) for info in self.client.list(self.url(step))}
+        if missing := names - present:
+            problem = f"{self.url(step, min(missing))} was deleted during the upload"
+            raise not_found(f"the checkpoint is not saved, because {problem}: expected all of its {len(names)} files", "NoSuchKey")
+        lines = [f"{name}\n" for name in sorted(names)]
+        written = self.client.put_from(self.url(step, MARKER), "".join(lines).encode())
+        warn_if_cache(self.client, self.url(step), written)
+
     def rotate(self, newest: int, best: int | None, limit: int) -> None:
         stored = self.stored()
         for step in steps_to_delete(stored, newest, best, limit):
@@ -51,3 +62,10 @@ class Run:
         for group in (names - {MARKER, CLAIM}, names & {MARKER}, names & {CLAIM}):
             urls = [self.url(step, name) for name in sorted(group)]
             in_parallel(self.client.delete, urls, _DELETE_THREADS)
+
+    def discard(self, step: int, names: set[str]) -> None:
+        """For files that the marker does not list. A job without a limit on its checkpoints needs no permission to delete."""
+        try:
+            self.delete(step, names)
+        except PermissionError as error:
+            warn(f"{self.url(step)} is saved, but keeps files that it no longer needs: {error}")

@@ -1,6 +1,7 @@
 """What the folders of a run hold in the bucket, and the decisions that follow from it."""
 
 import re
+import uuid
 from collections.abc import Mapping
 from typing import NamedTuple
 
@@ -14,6 +15,7 @@ CLAIM = ".openlake-upload"
 # Written before the claim into a folder that another program has begun. That may have the only copy of something, so it is never deleted.
 ADOPTION = ".openlake-adopted"
 STATE = "trainer_state.json"
+_STAGING = re.compile(r"^\.openlake-staged-[0-9a-f]{32}/")
 _FOLDER = re.compile(r"checkpoint-([1-9]\d*|0)")
 
 
@@ -24,8 +26,17 @@ class Stored(NamedTuple):
     listed: list[str]
 
     @property
+    def files(self) -> dict[str, str]:
+        """For each file of the checkpoint, the name of its object. They differ while the files are being replaced."""
+        return {_STAGING.sub("", name): name for name in self.listed}
+
+    @property
+    def staged(self) -> set[str]:
+        return set(filter(_STAGING.match, self.listed))
+
+    @property
     def was_completed(self) -> bool:
-        return STATE in self.listed
+        return STATE in self.files
 
     @property
     def is_complete(self) -> bool:
@@ -47,6 +58,10 @@ class Stored(NamedTuple):
 
 def folder_name(step: int) -> str:
     return f"checkpoint-{step}"
+
+
+def staging_folder(identifier: uuid.UUID) -> str:
+    return f".openlake-staged-{identifier.hex}/"
 
 
 def step_of(folder: str) -> int | None:
