@@ -6,7 +6,7 @@ from local_cluster import ROOT
 
 
 def example(heading, language, bucket):
-    pages = [ROOT / f"docs/operating/{name}.md" for name in ("integrations", "files", "training", "copy", "python")]
+    pages = [ROOT / f"docs/operating/{name}.md" for name in ("integrations", "files", "training", "copy", "python", "model-versions")]
     text = "".join(page.read_text() for page in pages).partition(f"# {heading}\n")[2]
     code = re.search(rf"^```{language}\n(.*?)^```", text, re.DOTALL | re.MULTILINE)[1]
     return re.sub(r"(s3|openlake)://(models|datasets|checkpoints)/", rf"\1://{bucket}/\2/", code)

@@ -20,12 +20,13 @@ INDEX = re.compile(r"(?P<stem>.+)(?P<format>\.safetensors|\.bin)\.index(?P<varia
 BOUND_INDEX = re.compile(r"model-r(\d+)-[0-9a-f]{16}\.safetensors\.index\.json")
 # Mistral's own layout: the same weights under other names. transformers ignores these files, and vLLM prefers them.
 CONSOLIDATED = re.compile(r"consolidated[^/]*\.safetensors")
-# Files that load together. Logs, datasets and Lightning's self-contained *.ckpt are not among them, and stay valid during a copy.
+# Files that load together. Logs, datasets and Lightning's self-contained *.ckpt are not among them.
 _MODEL_FILE = re.compile(
-    r".*(\.(distcp|jinja|metadata|model|pt|pth|safetensors)|config\.json|index(\.\w+)?\.json)|.*(model|optimizer|scheduler).*\.bin"
-    r"|(added_tokens|modules|special_tokens_map|tokenizer|trainer_state|vocab)\.json|(merges|vocab)\.txt"
+    r".*\.(distcp|gguf|h5|jinja|metadata|model|msgpack|onnx|onnx[._]data|pt|pth|safetensors)|.*(model|optimizer|scheduler).*\.bin"
+    r"|.*(config|index(\.\w+)?)\.json|(added_tokens|modules|params|special_tokens_map|tekken|tokenizer|vocab)\.json|(merges|vocab)\.txt"
 )
-_MODEL_SUFFIXES = (".bin", ".distcp", ".jinja", ".json", ".metadata", ".model", ".pt", ".pth", ".safetensors", ".txt")
+TENSOR_SUFFIXES = (".bin", ".gguf", ".h5", ".msgpack", ".onnx", ".pt", ".pth", ".safetensors")
+_MODEL_SUFFIXES = (*TENSOR_SUFFIXES, ".distcp", ".jinja", ".json", ".model", ".txt", "data")
 # The stems that transformers, PEFT and diffusers look for, as safetensors and pickled. Any other file may be the user's own.
 _STEMS = (("model", "pytorch_model"), ("adapter_model", "adapter_model"), ("diffusion_pytorch_model", "diffusion_pytorch_model"))
 

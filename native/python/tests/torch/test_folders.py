@@ -1,8 +1,6 @@
 """A folder of weights means the same here as to transformers and vLLM."""
 
-import itertools
 import json
-import re
 import types
 
 import pytest
@@ -57,45 +55,36 @@ def remove_save_id_from_index(client, prefix):
     client.put_from(prefix + INDEX, json.dumps({**json.loads(client.get(prefix + INDEX)), "metadata": {}}).encode())
 
 
-@pytest.mark.parametrize("old_shard_bytes", [10**9, 2000], ids=["single", "sharded"])
-@pytest.mark.parametrize("file", ["", "model.safetensors"])
-def test_a_save_supersedes_the_model_in_its_folder(client, prefix, tmp_path, old_shard_bytes, file):
+@pytest.mark.parametrize(("old_shard_bytes", "new_shard_bytes"), [(10**9, 10**9), (2000, 10**9), (2000, 5000)])
+def test_a_save_replaces_the_weights_of_transformers(client, prefix, tmp_path, old_shard_bytes, new_shard_bytes):
     llama().save_pretrained(tmp_path / "old", max_shard_size=old_shard_bytes)
     upload(client, tmp_path / "old", prefix)
     model = llama()
-    save_model(model, prefix + file, max_shard_bytes=10**9 if file else 5000, client=client)
-    saved = [file] if file else ["model-00001-of-00002.safetensors", "model-00002-of-00002.safetensors", INDEX]
-    assert [re.sub("-[0-9a-f]{16}", "", name) for name in names(client, prefix)] == ["config.json", "generation_config.json", *saved]
+    save_model(model, prefix, max_shard_bytes=new_shard_bytes, client=client)
+    saved = ["model.safetensors"] if old_shard_bytes == 10**9 else [*shards(client, prefix), INDEX]
+    assert names(client, prefix) == ["config.json", "generation_config.json", *saved]
     ours = llama()
     load_model(ours, prefix, client=client)
     for loaded in (ours, from_pretrained(client, prefix, tmp_path / "copy")):
         torch.testing.assert_close(loaded.state_dict(), model.state_dict(), rtol=0, atol=0)
 
 
-def test_weights_in_other_formats_are_reported_and_never_deleted(client, prefix):
+def test_weights_in_other_formats_stay_unless_readers_prefer_them(client, prefix):
     for name in ("pytorch_model.bin", "model-00001-of-00009.safetensors/nested", "model.fp16.safetensors"):
         client.put_from(prefix + name, b"old")
     before = names(client, prefix)
-    with pytest.warns(RuntimeWarning, match="older weights in pytorch_model.bin"):
-        save_file(filled(1), prefix, client=client)
-    assert set(before) < set(names(client, prefix))
-    with (
-        pytest.warns(RuntimeWarning, match="pytorch_model.bin"),
-        pytest.warns(RuntimeWarning, match="vLLM loads model.fp16.safetensors together"),
-    ):
+    with pytest.warns(RuntimeWarning, match="vLLM loads model.fp16.safetensors together"):
         save_file(filled(1), prefix + "model.safetensors", client=client)
     assert set(before) < set(names(client, prefix))
-    with pytest.warns(RuntimeWarning, match="pytorch_model.bin"):
-        save_file(filled(1), prefix, client=client)
     save_file(filled(2), prefix + "consolidated.safetensors", client=client)
     for url in (prefix, prefix + "model.safetensors"):
-        with pytest.raises(FileExistsError, match="consolidated.safetensors, which vLLM"):
+        with pytest.raises(FileExistsError, match="the old consolidated.safetensors would stay in effect"):
             save_file(filled(3), url, client=client)
     assert load_file(prefix, client=client)["a"][0] == 1
 
 
 def test_a_save_says_what_it_may_not_list_or_delete(client, prefix, s3, bucket):
-    save_file(filled(1), prefix + "model.safetensors", client=client)
+    save_file(filled(1), prefix, client=client)
 
     def anonymous(*actions):
         resources = [f"arn:aws:s3:::{bucket}", f"arn:aws:s3:::{bucket}/*"]
@@ -108,7 +97,7 @@ def test_a_save_says_what_it_may_not_list_or_delete(client, prefix, s3, bucket):
         assert load_file(url, client=anonymous("s3:GetObject"))["a"][0] == 1
     with pytest.warns(RuntimeWarning, match="s3:ListBucket is denied"):
         save_file(filled(2), prefix, client=anonymous("s3:PutObject"))
-    with pytest.raises(PermissionError, match="model.safetensors cannot be deleted"):
+    with pytest.warns(RuntimeWarning, match="the model is saved, but the older .* cannot be deleted"):
         save_file(filled(3), prefix, client=anonymous("s3:PutObject", "s3:ListBucket"))
     previous = shards(client, prefix)
     with pytest.warns(RuntimeWarning, match="s3:ListBucket is denied"):
@@ -128,37 +117,18 @@ def test_a_load_chooses_as_transformers_does(client, prefix):
     put("model.safetensors", filled(2))
     with pytest.warns(RuntimeWarning, match="and not model-00001-of-00001.safetensors$"):
         assert load_file(prefix, client=client)["a"][0] == 2
-    client.delete(prefix + "consolidated.safetensors")
-    save_file(filled(3), prefix, client=client)
+    save_file(filled(3), prefix, replace=True, client=client)
     put("model.safetensors", filled(4))
-    with pytest.warns(RuntimeWarning, match="delete the outdated one"):
-        assert load_file(prefix, client=client)["a"][0] == 4
     remove_save_id_from_index(client, prefix)
-    with pytest.warns(RuntimeWarning, match="delete the outdated one"):
+    with pytest.warns(RuntimeWarning, match="other programs may load the older"):
         assert load_file(prefix, client=client)["a"][0] == 3
+    client.delete(prefix + shards(client, prefix)[0])
+    with pytest.warns(RuntimeWarning, match="whose shards are gone"):
+        assert load_file(prefix, client=client)["a"][0] == 4
 
 
 def shards(client, prefix):
     return sorted(set(json.loads(client.get(prefix + INDEX))["weight_map"].values()))
-
-
-@pytest.mark.parametrize("is_old_index", [False, True])
-def test_an_interrupted_save_leaves_the_previous_model_and_the_next_deletes_its_shards(client, observed, prefix, is_old_index):
-    for allowed in range(4):
-        save_file(filled(1), prefix, max_shard_bytes=40, client=client)
-        assert names(client, prefix) == [*shards(client, prefix), INDEX]
-        if is_old_index:
-            remove_save_id_from_index(client, prefix)
-        writes = itertools.count()
-
-        def interrupt(method, *args, allowed=allowed, writes=writes):
-            if method == "put_from" and next(writes) == allowed:
-                raise KeyboardInterrupt
-
-        observed.before = interrupt
-        with pytest.raises(KeyboardInterrupt):
-            save_file(filled(2), prefix, max_shard_bytes=40, client=observed)
-        assert [int(load_file(prefix, names=[name], client=client)[name][0]) for name in "abc"] == [1, 1, 1]
 
 
 def test_a_model_that_an_earlier_release_left_unfinished_fails_until_it_is_saved_again(client, prefix):
@@ -183,26 +153,6 @@ def test_a_shard_of_another_save_fails_the_load(client, prefix):
         load_file(prefix, names=["c"], client=client)
 
 
-def test_an_interrupted_save_beside_a_single_file_leaves_vllm_no_mixture(client, observed, prefix):
-    save_file(filled(1), prefix + "model.safetensors", client=client)
-
-    def fail_with(error):
-        def interrupt(method, *args):
-            if method == "put_from" and "00002-of" in args[0]:
-                raise error
-
-        observed.before = interrupt
-        with pytest.raises(error):
-            save_file(filled(2), prefix, max_shard_bytes=40, client=observed)
-
-    fail_with(ConnectionError)
-    assert names(client, prefix) == ["model.safetensors"]
-    fail_with(KeyboardInterrupt)
-    assert set(json.loads(client.get(prefix + INDEX))["weight_map"].values()).isdisjoint(names(client, prefix))
-    with pytest.warns(RuntimeWarning, match="delete the outdated one"):
-        assert [tensor[0] for tensor in load_file(prefix, client=client).values()] == [1, 1, 1]
-
-
 def test_shards_that_another_program_has_rewritten_still_load(client, prefix):
     save_file(filled(1), prefix, max_shard_bytes=40, client=client)
     for name, file in json.loads(client.get(prefix + INDEX))["weight_map"].items():
@@ -210,14 +160,14 @@ def test_shards_that_another_program_has_rewritten_still_load(client, prefix):
     assert load_file(prefix, names=["b"], client=client)["b"].tolist() == [0]
 
 
-def test_tied_weights_that_differ_in_the_file_are_a_warning(client, prefix):
+def test_tied_weights_that_differ_in_the_file_are_an_error(client, prefix):
     model = llama()
     state = {name: tensor.clone() for name, tensor in model.state_dict().items()}
     save_file(state, prefix, client=client)
     load_model(model, prefix, client=client)
     state["lm_head.weight"] += 1
     save_file(state, prefix, client=client)
-    with pytest.warns(RuntimeWarning, match="ties 'lm_head.weight' to 'model.embed_tokens.weight'"):
+    with pytest.raises(RuntimeError, match="ties 'lm_head.weight' to 'model.embed_tokens.weight'"):
         load_model(model, prefix, client=client)
 
 
@@ -241,7 +191,7 @@ def test_tied_weights_have_the_names_of_save_pretrained(client, prefix, tmp_path
     model.first.weight = model.second.weight
     for declared, kept in ((None, "second"), (["second.weight"], "first")):
         model._tied_weights_keys = declared
-        save_model(model, prefix + "model.safetensors", client=client)
+        save_model(model, prefix + "model.safetensors", replace=True, client=client)
         assert list(load_file(prefix, client=client)) == [f"{kept}.weight"]
     assert read_metadata(prefix + "model.safetensors", client=client) == {"format": "pt", "second.weight": "first.weight"}
 

@@ -162,18 +162,18 @@ def test_a_file_with_another_digest_is_not_stored(hub, origin, target, capsys, d
     assert "ChecksumMismatch" in capsys.readouterr().err
 
 
-def test_gated_weights_cost_no_model_and_others_supersede_it(hub, origin, target):
+def test_gated_weights_cost_no_model_even_with_replace(hub, origin, target):
     place, read = target
     hub.commit(old := {"config.json": b"{}", "model.safetensors": b"old"})
     _copy.copy(origin, SOURCE, place, False)
     hub.commit(model(2))
     hub.before = lambda download: download.name in SHARDS and setattr(download, "status", 403)
     with pytest.raises(PermissionError):
-        _copy.copy(origin, SOURCE, place, False)
+        _copy.copy(origin, SOURCE, place, False, _copy.Options(replace=True))
     assert read() == old
     hub.before = lambda download: None
-    _copy.copy(origin, SOURCE, place, False)
-    assert read() == model(2) | {"model.safetensors.superseded": b"old"}
+    _copy.copy(origin, SOURCE, place, False, _copy.Options(replace=True))
+    assert read() == model(2)
 
 
 def test_a_missing_library_is_named(tmp_path):

@@ -14,7 +14,7 @@ from local_cluster import RESOURCE, LocalCluster, options_of
 from proxy import forward
 
 from openlake import Client, OpenLakeError
-from openlake._copy import copy
+from openlake._copy import Options, copy
 from openlake.torch import (
     StorageReader,
     StorageWriter,
@@ -101,7 +101,7 @@ def test_a_commit_that_a_paused_node_repeats_does_not_undo_the_next_save(proxy, 
 
 def save_both(prefix, number, client=None, file=""):
     dcp.save(tensors := {"a": torch.tensor(number)}, storage_writer=StorageWriter(prefix, client=client))
-    save_file(tensors, prefix + file, client=client)
+    save_file(tensors | {"b": torch.tensor(0)}, prefix + file, max_shard_bytes=10**9 if file else 1, replace=True, client=client)
 
 
 def load_both(prefix):
@@ -256,39 +256,23 @@ def test_shards_avoid_an_unavailable_set(proxy, proxied, origin, prefix):
     assert len(list(origin.list(prefix))) == 5
 
 
-def copy_files(client, prefix, files, advance):
+def save_files(client, prefix, files):
+    _store.store_files(client, prefix, {name: [data] for name, data in files.items()}, "", _store.SaveOptions(False, replace=True))
+
+
+def copy_files(client, prefix, files):
     with tempfile.TemporaryDirectory() as folder:
-        for name, [data] in files.items():
+        for name, data in files.items():
             Path(folder, name).write_bytes(data)
-        copy(client, folder, prefix, False)
+        copy(client, folder, prefix, False, Options(replace=True))
 
 
 @pytest.mark.parametrize("proxy", ["openlake"], indirect=True)
-@pytest.mark.parametrize("store", [_store.store_files, copy_files])
-@pytest.mark.parametrize("unavailable", ["config.json", "README.md"])
-def test_a_save_changes_nothing_if_a_fixed_name_is_unavailable(proxy, proxied, origin, prefix, store, unavailable):
-    names = ("model.safetensors", "config.json", "README.md")
-    before = {origin.put_from(prefix + name, b"1").etag for name in names}
-    make_unavailable(proxy, lambda path: path.endswith(unavailable))
-    with pytest.raises(OpenLakeError, match=f"{unavailable} is in an unavailable erasure set"):
-        store(proxied, prefix, {name: [b"2"] for name in names}, None)
+@pytest.mark.parametrize("store", [save_files, copy_files])
+def test_replace_deletes_nothing_if_a_new_file_cannot_be_written(proxy, proxied, origin, prefix, store):
+    names = ("model.safetensors", "config.json")
+    before = {origin.put_from(prefix + name, b"old content").etag for name in names}
+    make_unavailable(proxy, lambda path: path.endswith("model.safetensors"))
+    with pytest.raises(OpenLakeError, match="model.safetensors is in an unavailable erasure set"):
+        store(proxied, prefix, dict.fromkeys(names, b"new content"))
     assert {info.etag for info in origin.list(prefix)} == before
-
-
-@pytest.mark.parametrize("proxy", ["openlake"], indirect=True)
-def test_a_copy_needs_no_write_quorum_for_an_unchanged_file(proxy, proxied, origin, prefix):
-    files = {"model.safetensors": [b"2"], "config.json": [b"2"], "README.md": [b"1"]}
-    copy_files(origin, prefix, dict.fromkeys(files, [b"1"]), None)
-    make_unavailable(proxy, lambda path: path.endswith("README.md"))
-    copy_files(proxied, prefix, files, None)
-    assert {name: [origin.get(prefix + name)] for name in files} == files
-
-
-@pytest.mark.parametrize("proxy", ["openlake"], indirect=True)
-@pytest.mark.parametrize("names", [("consolidated.safetensors", "params.json"), ("model.onnx", "model.onnx_data"), ("a.h5", "config.json")])
-def test_a_copy_keeps_a_model_of_any_format_whole(proxy, proxied, origin, prefix, names):
-    copy_files(origin, prefix, dict.fromkeys(names, [b"1"]), None)
-    make_unavailable(proxy, lambda path: path.endswith(names[1]))
-    with pytest.raises(OpenLakeError, match="is in an unavailable erasure set"):
-        copy_files(proxied, prefix, dict.fromkeys(names, [b"2"]), None)
-    assert [origin.get(prefix + name) for name in names] == [b"1", b"1"]

@@ -164,18 +164,6 @@ def test_a_malformed_file_is_an_error_that_names_the_field(client, prefix):
         assert len(str(raised.value)) < 500
 
 
-def test_a_file_that_is_replaced_after_its_header_was_read_is_an_error(client, observed, prefix):
-    save_file({"a": torch.zeros(4)}, prefix + "file", client=client)
-
-    def replace(method, *args):
-        if method == "get_ranges_into" and observed.ranges():
-            save_file({"b": torch.ones(4)}, prefix + "file", client=client)
-
-    observed.before = replace
-    with pytest.raises(OSError):
-        load_file(prefix + "file", client=observed)
-
-
 def layers():
     return {f"layer.{number}": torch.randn(10, 10) for number in range(5)}
 

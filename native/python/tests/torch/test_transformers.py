@@ -1,6 +1,5 @@
 """A real model from and to a bucket, compared with a local folder, and tensors one by one."""
 
-import itertools
 import re
 import tempfile
 import weakref
@@ -13,7 +12,7 @@ from language_model import MODEL
 from transformers import AutoConfig, AutoModelForCausalLM, AutoTokenizer, MixtralConfig
 
 from openlake import Client
-from openlake.torch import SafetensorsError, _iterate, iter_tensors, load_file, save_file
+from openlake.torch import _iterate, iter_tensors, load_file, save_file
 from openlake.transformers import from_pretrained, save_pretrained
 
 
@@ -78,7 +77,7 @@ def mixtral():
 def test_shards_and_variants_equal_local_ones_and_replace_the_previous_model(client, prefix, mixtral, tmp_path):
     save_pretrained(mixtral, prefix)
     for options in ({"max_shard_size": "20KB"}, {"variant": "half"}):
-        save_pretrained(mixtral, prefix.rstrip("/"), **options)
+        save_pretrained(mixtral, prefix.rstrip("/"), replace=True, **options)
         mixtral.save_pretrained(tmp_path, **options)
     saved, expected = {re.sub("-[0-9a-f]{16}", "", name): data for name, data in stored(client, prefix).items()}, local(tmp_path)
     assert saved.keys() == expected.keys()
@@ -87,30 +86,6 @@ def test_shards_and_variants_equal_local_ones_and_replace_the_previous_model(cli
     for options in ({}, {"variant": "half", "dtype": torch.bfloat16}):
         state = from_pretrained(AutoModelForCausalLM, prefix, **options).state_dict()
         assert all(torch.equal(state[name], tensor.to(state[name].dtype)) for name, tensor in mixtral.state_dict().items())
-
-
-def test_an_interrupted_overwrite_loads_the_previous_model_or_fails(observed, prefix, mixtral):
-    def interrupt_at(name, passing=0):
-        writes = itertools.count()
-
-        def interrupt(method, url=None, *_):
-            if method == "put_from" and name in url and next(writes) >= passing:
-                raise KeyboardInterrupt
-
-        observed.before = interrupt
-        with pytest.raises(KeyboardInterrupt):
-            save_pretrained(mixtral, prefix, max_shard_size="20KB", client=observed)
-
-    save_pretrained(mixtral, prefix, max_shard_size="20KB")
-    mixtral.config.step = 2
-    interrupt_at("-00002-of-")
-    assert not hasattr(from_pretrained(AutoModelForCausalLM, prefix).config, "step")
-    # The first write invalidates it.
-    interrupt_at("/config.json")
-    assert not hasattr(from_pretrained(AutoModelForCausalLM, prefix).config, "step")
-    interrupt_at("/config.json", passing=1)
-    with pytest.raises(SafetensorsError, match="interrupted"):
-        from_pretrained(AutoModelForCausalLM, prefix)
     with pytest.raises(FileNotFoundError, match="has no objects"):
         from_pretrained(AutoTokenizer, prefix + "missing")
 

@@ -8,7 +8,7 @@ from .._client import Client
 from .._errors import failed
 from .._invalidated_files import invalid_content
 from .._model_files import CONFIG_NAME, bound_index, files_in_index, parse_config, shards_of
-from .._publish.roles import base_of, beside, is_consolidated, is_rank_file, prefix_of
+from .._publish.roles import base_of, beside, is_consolidated, is_part, prefix_of
 from .._publish.target import Target
 from .._threads import in_parallel
 from .._weight_names import BOUND_INDEX, INDEX, formats, is_model_file, numbered_sets, saved_models, whole_name
@@ -93,7 +93,7 @@ def _missing_shards(
 
 def _hollow_weights(client: Client, files: Mapping[str, File], wanted: set[str], shards: set[str]) -> list[str]:
     candidates = (name for name in wanted if name.endswith((".safetensors", ".bin", ".pt", ".pth")))
-    weights = [files[name] for name in sorted(candidates) if name in shards or _has_usual_name(name) or is_rank_file(name)]
+    weights = [files[name] for name in sorted(candidates) if name in shards or _has_usual_name(name) or is_part(name)]
     defects = in_parallel(lambda file: find_defect(client, file), weights, _THREADS)
     return [f"{file.source} {defect}" for file, defect in zip(weights, defects, strict=True) if defect]
 

@@ -16,15 +16,13 @@ from .roles import (
     beside,
     family_of,
     group_by_model,
+    is_anchor,
     is_consolidated,
     is_entry,
     is_other_tensors,
-    is_rank_file,
+    is_part,
     optional_settings,
 )
-
-# It records the training so far, and only matters together with an optimizer's state, which counts by itself.
-_TRAINING_LOG = "trainer_state.json"
 
 
 class Conflict(NamedTuple):
@@ -76,7 +74,7 @@ class _Replacement:
     def _holds_model(self) -> bool:
         """Otherwise there is nothing to lose, as in a dataset or after an interrupted first save."""
         bases = set(map(base_of, self._old))
-        is_checkpoint = any(base.endswith(".metadata") or is_rank_file(base) and not base.endswith(".distcp") for base in bases)
+        is_checkpoint = any(base.endswith(".metadata") or is_part(base) and not base.endswith(".distcp") for base in bases)
         is_custom = CONFIG_NAME in bases and any(map(is_other_tensors, bases))
         return bool(self._entries or self._unindexed) or is_checkpoint or is_custom or "tokenizer_config.json" in bases
 
@@ -101,7 +99,7 @@ class _Replacement:
         if state == "added":
             return is_entry(name) and any(self._is_superseded(old, by=name) for old in self._entries | self._unindexed)
         is_unused_shard = bool(SHARD.fullmatch(name)) and name not in self._shards
-        return state == "changed" and not is_unused_shard and base_of(name) != _TRAINING_LOG
+        return state == "changed" and not is_unused_shard
 
     def _is_superseded(self, old: str, by: str) -> bool:
         """Another variant stands beside the old weights, and so does another format of weights that the change has too."""
@@ -114,10 +112,11 @@ class _Replacement:
                 rivals.update(self._other_forms(entry))
                 # Copies with different filters may assemble one model.
                 rivals.update(name for name in self._preferred_to(entry) if self._change.may_remove(name) or self._overwrites())
-        if is_replacement:
-            anchors = [name for name in self._new if is_exact or self._change.files[name] == "changed"]
-            settings = {name for anchor in anchors for name in optional_settings(anchor)}
-            rivals.update(filter(self._change.may_remove, settings & self._old))
+        for anchor in filter(is_anchor, self._new):
+            state = self._change.files[anchor]
+            # An added anchor can be one that an interrupted replacement has deleted.
+            if is_replacement and state == "changed" or is_exact and (is_replacement or state == "added"):
+                rivals.update(filter(self._change.may_remove, self._old.intersection(optional_settings(anchor))))
         return rivals - self._new
 
     def _overwrites(self) -> bool:
@@ -150,7 +149,10 @@ class _Replacement:
         whole = whole_name(entry) or entry
         preferred = preferred_format(whole)
         if preferred != whole:
-            yield from (name for name in self._entries | self._unindexed if whole_name(name) == preferred)
+            yield from (name for name in self._entries.union(filter(SHARD.fullmatch, self._old)) if whole_name(name) == preferred)
+        elif entry != whole and not any(whole_name(name) == whole for name in self._entries):
+            # vLLM leaves the pickles at the first new shard, long before it has the last.
+            yield from (name for name in self._entries if preferred_format(whole_name(name) or name) == whole)
         if base_of(preferred) == SINGLE_NAME:
             yield from (name for name in self._entries if is_consolidated(name) and family_of(name) == family_of(entry))
             yield from self._old & {beside(entry, ADAPTER_CONFIG_NAME)}

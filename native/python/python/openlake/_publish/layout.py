@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from .._model_files import CONFIG_NAME, WEIGHTS_FIELD, bound_index, encode_index, encode_json, parse_config, shards_of
-from .._weight_names import INDEX, INDEX_NAME, SAVE_ID_KEY, SHARD, formats, index_name, whole_name
+from .._weight_names import INDEX, INDEX_NAME, SAVE_ID_KEY, SHARD, formats, index_name, preferred_format, whole_name
 from .facts import Folder
 
 # What is concatenated to an object: bytes, and after the header of a safetensors file also tensors.
@@ -45,6 +45,7 @@ def in_stored_form(saved: Mapping[str, Parts], folder: Folder) -> Files:
     """Weights that fit one file take the form that the folder has, because no single write turns a file into shards, or shards into one."""
     files = dict(saved)
     sharded = {whole_name(name) for name in folder.names if SHARD.fullmatch(name)}
+    pickled = {preferred_format(whole_name(name) or name) for name in folder.names if name.endswith(".bin")}
     for name in saved:
         whole = whole_name(name) or ""
         if not (whole.endswith(".safetensors") and formats(whole)):
@@ -53,7 +54,7 @@ def in_stored_form(saved: Mapping[str, Parts], folder: Folder) -> Files:
             shard = whole.removesuffix(".safetensors") + "-00001-of-00001.safetensors"
             files[shard] = files.pop(whole)
             files[index_name(whole)] = [_index_of_file(shard, files[shard][0])]
-        elif INDEX.fullmatch(name) and whole in folder.names:
+        elif INDEX.fullmatch(name) and (whole in folder.names or whole in pickled and name not in folder.names):
             shards = shards_of(name, saved[name][0])
             if len(shards) == 1 and shards <= saved.keys():
                 del files[name]

@@ -14,7 +14,7 @@ _MARKERS = (".metadata", "_SUCCESS", VERSIONS_NAME)
 
 
 class _Stage(enum.IntEnum):
-    # If the folder has a model, one such file is the whole change. Otherwise, new weights must not complete it with old files.
+    # Beside a model, these are the whole change or are equivalent. In any other folder, new weights must not meet their old versions.
     OVERWRITTEN = enum.auto()
     # What readers do not see yet, such as new shards.
     DATA = enum.auto()
@@ -63,7 +63,7 @@ def _turn_of(name: str, state: State) -> _Turn:
     if is_entry(name):
         return _Turn(_Stage.WEIGHTS)
     is_setting = is_model_file(name) and name.endswith((".json", ".jinja", ".model", ".txt"))
-    if state == "changed" and (is_setting or family_of(name)):
+    if state in ("changed", "equivalent") and (is_setting or family_of(name)):
         return _Turn(_Stage.OVERWRITTEN)
     if is_anchor(name):
         return _Turn(_Stage.CONFIGS if base_of(name) == CONFIG_NAME else _Stage.ANCHORS, height)

@@ -1,6 +1,5 @@
 """Plans the writes and deletes that publish a folder, or refuses the change."""
 
-import errno
 from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
@@ -44,7 +43,7 @@ def plan_publish(folder: Folder, change: Change, request: Request) -> Plan:
         conflicts = exact
     doomed = {conflict.prefix: whole_model(conflict, folder, change) for conflict in conflicts}
     if problems := [problem for conflict in conflicts if (problem := _refusal(conflict, doomed[conflict.prefix], change, request))]:
-        raise FileExistsError(errno.EEXIST, "\n".join(problems))
+        raise FileExistsError("\n".join(problems))
 
     deleted_first = [name for names in doomed.values() for name in names if change.may_remove(name)]
     deleted = set(deleted_first)

@@ -10,7 +10,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable
 
 from .._model_files import ADAPTER_CONFIG_NAME, CONFIG_NAME
-from .._weight_names import CONSOLIDATED, INDEX, SHARD, formats, preferred_format, whole_name
+from .._weight_names import CONSOLIDATED, INDEX, SHARD, TENSOR_SUFFIXES, formats, preferred_format, whole_name
 
 # By anchor: the files that readers apply if they exist, and that only some versions of a model have.
 OPTIONAL_SETTINGS = {
@@ -24,8 +24,8 @@ MAIN_FAMILY = "model"
 ADAPTER_FAMILY = "adapter_model"
 # The subfolders beside these are the components of one model.
 _PIPELINES = ("model_index.json", "modules.json")
-# The parts of a checkpoint of PyTorch, of Meta's models and of DeepSpeed. A reader needs all of them.
-_RANK_FILE = re.compile(r".*\.distcp|consolidated\.\d+\.pth|.*rank_\d+.*_states\.pt")
+# The parts of a model or checkpoint of PyTorch, Meta, DeepSpeed, ONNX and GGUF. A reader needs all of them.
+_PART = re.compile(r".*\.distcp|consolidated\.\d+\.pth|.*rank_\d+.*_states\.pt|.*\.onnx[._]data|.*-\d{5}-of-\d{5}\.gguf")
 
 
 def base_of(name: str) -> str:
@@ -52,13 +52,13 @@ def is_consolidated(name: str) -> bool:
     return bool(CONSOLIDATED.fullmatch(base_of(whole_name(name) or "")))
 
 
-def is_rank_file(name: str) -> bool:
-    return bool(_RANK_FILE.fullmatch(base_of(name)))
+def is_part(name: str) -> bool:
+    return bool(_PART.fullmatch(base_of(name)))
 
 
 def is_other_tensors(name: str) -> bool:
     """A file that no library finds by its name, such as a head, an optimizer's state or a sample."""
-    return name.endswith((".safetensors", ".bin", ".pt", ".pth")) and family_of(name) is None and not is_rank_file(name)
+    return name.endswith(TENSOR_SUFFIXES) and family_of(name) is None and not is_part(name)
 
 
 def is_entry(name: str) -> bool:

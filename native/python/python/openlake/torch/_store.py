@@ -55,7 +55,7 @@ class _Overtaken(Exception):
     """Another save has replaced the index since this one read it, and may have deleted this one's shards."""
 
 
-def _compare(target: Target, folder: Folder, remote: Remote, name: str, parts: Parts) -> State:
+def _compare(target: Target, folder: Folder, remote: Remote, name: str, parts: Parts, has_same_tokenizer: bool) -> State:
     """Tensors are not compared, nor are files that no reader of a model opens."""
     if name not in folder.names:
         return "added"
@@ -74,7 +74,7 @@ def _compare(target: Target, folder: Folder, remote: Remote, name: str, parts: P
         return "changed"
     if stored == parts[0]:
         return "same"
-    return "equivalent" if name.endswith(".json") and are_equivalent(name, stored, parts[0]) else "changed"
+    return "equivalent" if name.endswith(".json") and are_equivalent(name, stored, parts[0], has_same_tokenizer) else "changed"
 
 
 def _observe(target: Target, saved: Mapping[str, Parts]) -> tuple[Folder, Remote]:
@@ -103,9 +103,15 @@ def _unfinished_shards(target: Target, folder: Folder) -> set[str]:
 
 
 def _change_of(target: Target, folder: Folder, remote: Remote, files: Files) -> Change:
-    states = in_parallel(lambda name: _compare(target, folder, remote, name, files[name]), list(files))
+    def compare(names: list[str], has_same_tokenizer: bool) -> dict[str, State]:
+        states = in_parallel(lambda name: _compare(target, folder, remote, name, files[name], has_same_tokenizer), names)
+        return dict(zip(names, states, strict=True))
+
+    tokenizer = compare([name for name in files if name.startswith("tokenizer")], False)
+    has_same_tokenizer = bool(tokenizer) and {"same", "equivalent"}.issuperset(tokenizer.values())
+    states = compare([name for name in files if name not in tokenizer], has_same_tokenizer) | tokenizer
     indexes = {name: shards_of(name, files[name][0]) for name in filter(INDEX.fullmatch, files)}
-    return Change(dict(zip(files, states, strict=True)), indexes)
+    return Change(states, indexes)
 
 
 def _names_for(shard: str) -> Iterator[str]:
