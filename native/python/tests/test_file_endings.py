@@ -5,6 +5,7 @@ import gc
 import gzip
 import io
 import pickle
+import signal
 import subprocess
 import sys
 import tarfile
@@ -138,6 +139,15 @@ def test_in_a_handler_only_commit_stores_an_older_file(fs, bucket, opener):
         files["committed"].close()
         files["aborted"].close()
     assert fs.cat(f"{bucket}/*") == dict.fromkeys(paths.values(), b"old") | {paths["committed"]: b"new"}
+
+
+def test_a_signal_during_the_last_flush_of_a_compressor_stores_nothing(fs, bucket, monkeypatch):
+    file = fs.open(f"{bucket}/key", "w", compression="gzip")
+    file.write("text")
+    monkeypatch.setattr(gzip.GzipFile, "write", lambda *_: signal.raise_signal(signal.SIGINT))
+    with pytest.raises(KeyboardInterrupt):
+        file.close()
+    assert fs.find(bucket) == []
 
 
 def test_another_thread_may_close_a_file(fs, bucket):

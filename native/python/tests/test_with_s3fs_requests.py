@@ -1,8 +1,8 @@
 """Counts the requests of each fsspec call beside those of s3fs. None needs more, unless EXTRA has the reason."""
 
+import contextlib
 from urllib.parse import parse_qs, urlsplit
 
-import contextlib
 import fsspec
 import pytest
 import s3fs

@@ -42,9 +42,10 @@ class Transfers(Opening):
         """
         refuse_others("cat_file", options)
         name, version_id = self._locate(path, version_id)
-        if not start and end is None and version_id is None:
+        start = start or 0
+        if start == 0 and end is None and version_id is None:
             return self.client.get(f"s3://{name}")
-        if version_id is None and end is not None and 0 <= (start := start or 0) < end <= min(start + _SMALL_BYTES, 1 << 62):
+        if version_id is None and end is not None and 0 <= start < end <= min(start + _SMALL_BYTES, 1 << 62):
             count = self.client.get_into(f"s3://{name}", data := bytearray(end - start), start)
             return bytes(memoryview(data)[:count])
         info = head(self.client._engine(), name, version_id).info

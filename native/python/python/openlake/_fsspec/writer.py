@@ -5,7 +5,7 @@ import io
 import sys
 import threading
 import weakref
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 from .._finalizers import after_collection, is_garbage, outside_workers, report
@@ -78,20 +78,28 @@ class Writer(ObjectWriter):
         if self._sink is None:
             return self._upload.write(data)
         self._upload.check_usable()
-        _compressors[id(self)].write(data)
-        self._plain_bytes += (count := memoryview(data).nbytes)
+        count = memoryview(data).nbytes
+        with self._compressing():
+            _compressors[id(self)].write(data)
+        self._plain_bytes += count
         return count
+
+    @contextlib.contextmanager
+    def _compressing(self) -> Iterator[None]:
+        """A text file hides the failure of its last flush from the `close` that follows."""
+        try:
+            yield
+        except BaseException as error:
+            self._upload.failure = self._upload.failure or error
+            raise
 
     def tell(self) -> int:
         return super().tell() if self._sink is None else self._plain_bytes
 
     def _close_compressor(self) -> None:
         if (compressor := _compressors.pop(id(self), None)) is not None:
-            try:
+            with self._compressing():
                 compressor.close()
-            except BaseException as error:
-                self._upload.failure = self._upload.failure or error
-                raise
 
     def _close(self) -> None:
         with self._alone():
@@ -189,7 +197,7 @@ class Writer(ObjectWriter):
 
 
 class TextWriter(io.TextIOWrapper):
-    buffer: Writer  # type: ignore[assignment]
+    buffer: Writer
 
     def __enter__(self) -> "TextWriter":
         self.buffer.__enter__()
