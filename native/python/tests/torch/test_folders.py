@@ -78,7 +78,7 @@ def test_weights_in_other_formats_stay_unless_readers_prefer_them(client, prefix
     assert set(before) < set(names(client, prefix))
     save_file(filled(2), prefix + "consolidated.safetensors", client=client)
     for url in (prefix, prefix + "model.safetensors"):
-        with pytest.raises(FileExistsError, match="the old consolidated.safetensors would stay in effect"):
+        with pytest.raises(FileExistsError, match="the old consolidated.safetensors.* would stay in effect"):
             save_file(filled(3), url, client=client)
     assert load_file(prefix, client=client)["a"][0] == 1
 

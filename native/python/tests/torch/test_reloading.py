@@ -5,6 +5,7 @@ import pickle
 import pytest
 import torch
 import torch.distributed as dist
+from examples import run_example
 from model_folders import INDEX, SHARD_BYTES, Model, Replica, llama, numbers_in, numbers_of, stored
 from ranks import on_ranks
 
@@ -131,3 +132,9 @@ def test_a_single_file_beside_shards_fails_in_each_of_our_loaders(origin, prefix
         with pytest.raises(SafetensorsError, match="delete the outdated one"):
             load(replica.prefix)
     assert LOADS["load_model"](replica.prefix + INDEX) == {2}
+
+
+def test_the_examples_pass_a_version_from_a_trainer_to_a_worker(bucket):
+    run_example("Publish a version", bucket, model=llama(7))
+    names = run_example("Load the next version", bucket, model=llama(0))
+    assert (names["version"].number, numbers_of(names["model"])) == (1, numbers_of(llama(7)))
