@@ -56,7 +56,7 @@ impl Piece<'_> {
     }
 
     /// Fills its only buffer again and again with the first `length` bytes, and passes each filling to `sink` with its offset.
-    pub(crate) fn pass_through<E>(&mut self, length: u64, fill: Fill<'_, E>, sink: &dyn Fn(u64, &[u8]) -> Result<(), E>) -> Result<(), E> {
+    pub(crate) fn pass_through<E>(&mut self, length: u64, fill: Fill<'_, E>, sink: impl Fn(u64, &[u8]) -> Result<(), E>) -> Result<(), E> {
         let [Segment::Fill(BufferMut::Host(window))] = self.segments.as_mut_slice() else {
             unreachable!("a window is one buffer in host memory")
         };
