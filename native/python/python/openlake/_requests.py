@@ -19,17 +19,11 @@ class Link(NamedTuple):
 
     mode: str = ""
     sends_deletes: bool = False
-    # The URL of its prefix at the remote.
-    target: str = ""
     has_pending_deletes: bool = False
 
     @property
     def uploads(self) -> bool:
         return self.mode in ("Backup", "WriteBack")
-
-    def at_remote(self, url: str) -> str:
-        """The URL that an object of its bucket has in the store that holds it."""
-        return self.target + url.split("/", 3)[3] if self.mode else url
 
 
 def send(
@@ -62,9 +56,8 @@ def find_link(engine: Engine, url: str) -> Link | None:
     with contextlib.suppress(ElementTree.ParseError):
         document = ElementTree.fromstring(body)
         if mode := document.findtext("{*}Mode"):
-            target = f"s3://{document.findtext('{*}Bucket')}/{document.findtext('{*}Prefix') or ''}"
             sends_deletes = mode == "WriteBack" or document.findtext("{*}Deletes") == "Mirror"
-            return Link(mode, sends_deletes, target, document.findtext("{*}Status/{*}PendingDeletes") != "0")
+            return Link(mode, sends_deletes, document.findtext("{*}Status/{*}PendingDeletes") != "0")
     return Link() if engine.native.stats()["server"] == "s3" else None
 
 
