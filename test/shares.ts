@@ -61,7 +61,7 @@ export const SHARES = [
     name: 'torch',
     folders: [
       ...inPackage('torch', 'lightning.py', 'trainer.py', 'transformers.py', '_model*', '_pretrained*', '_publish'),
-      ...inPackage('_internals.py', '_invalidation.py', '_weight_names.py', '_write_quorum.py'),
+      ...inPackage('_internals.py', '_invalidated_files.py', '_versions*', '_weight_names.py', '_write_quorum.py'),
       'native/python/tests/torch',
       'test/gpu',
     ],
@@ -113,8 +113,8 @@ export type ShareName = (typeof SHARES)[number]['name'];
 
 /** By the name of a job; the first match counts. */
 const SHARE_BY_NAME: readonly (readonly [RegExp, ShareName])[] = [
-  [/^native\/python\/tests\/(engines\/|released .* engines$)/, 'engines'],
-  [/^native\/python\/tests\/(torch\/|gpu$|released .* torch$)|^test\/gpu\//, 'torch'],
+  [/^native\/python\/tests\/engines\//, 'engines'],
+  [/^native\/python\/tests\/(torch\/|gpu$)|^test\/gpu\//, 'torch'],
   [/^native\/python\/|Python extension$/, 'python'],
   [
     /^test\/(operator\/tenants\/|kube\/(chart\/|tls\/|(console|linked-buckets|plugin|restore|team-changes|teams|tenants|\w+-pages?)\.))/,

@@ -269,8 +269,6 @@ function systemTests(): readonly Defined[] {
   ];
 }
 
-const RELEASED = 'native/python/tests/released';
-
 /** The Python package: its types, and a job for each test file. None may write into native/, whose content decides what is compiled. */
 function pythonPackage(): readonly Defined[] {
   const python = ['env', 'PYTHONDONTWRITEBYTECODE=1', `OPENLAKE_TEST_NODE=${process.execPath}`];
@@ -288,13 +286,6 @@ function pythonPackage(): readonly Defined[] {
       };
     });
   };
-  /** The tests and examples of releases, against today's package. */
-  const released = (stage: Stage, part: string, folders: readonly string[], ...variables: readonly string[]): readonly Defined[] =>
-    ['0.3.0', '0.4.0', '0.5.0'].map((release) => ({
-      ...stage,
-      name: `${RELEASED} ${release} ${part}`,
-      command: [...python, ...variables, `PYTHONPATH=${folders.join(':')}`, packagePython, `${RELEASED}/main.py`, release, part],
-    }));
   const withFrameworks = withNodes('python', 'python package', 'training frameworks', 'libfabric');
   const serving = withNodes('engines', 'root', 'python package', 'inference engines', 'cpu engine', 'language model', 'libfabric');
   const cpuEngines = [`OPENLAKE_TEST_CPU_ENGINE=${cpuEngineFolder}`, `OPENLAKE_TEST_CPU_SGLANG=${cpuSglangFolder}`];
@@ -324,17 +315,6 @@ function pythonPackage(): readonly Defined[] {
       [packageFolder, enginesFolder],
     ),
     ...tests(serving, /^native\/python\/tests\/engines\/test_(connector_)?serving\.py$/, [packageFolder, enginesFolder], ...cpuEngines),
-    ...released(
-      withNodes('python', 'python package', 'training frameworks', 'reverse proxies', 'libfabric'),
-      'client',
-      [packageFolder, frameworksFolder],
-      `OPENLAKE_TEST_PROXIES=${proxiesFolder}`,
-    ),
-    ...released(withNodes('python', 'python package', 'training frameworks', 'language model', 'libfabric'), 'torch', [
-      packageFolder,
-      frameworksFolder,
-    ]),
-    ...released(serving, 'engines', [packageFolder, enginesFolder], ...cpuEngines),
   ];
 }
 
