@@ -80,7 +80,7 @@ def test_weights_in_other_formats_stay_unless_readers_prefer_them(client, prefix
     for url in (prefix, prefix + "model.safetensors"):
         with pytest.raises(FileExistsError, match="the old consolidated.safetensors.* would stay in effect"):
             save_file(filled(3), url, client=client)
-    assert load_file(prefix, client=client)["a"][0] == 1
+    assert load_file(prefix + "model.safetensors", client=client)["a"][0] == 1
 
 
 def test_a_save_says_what_it_may_not_list_or_delete(client, prefix, s3, bucket):

@@ -160,7 +160,7 @@ def test_a_failure_or_a_difference_raises_on_all_ranks_and_leaves_the_group_usab
     own = ["^RuntimeError.*extra", "^OpenLakeError: the network", "^ZeroDivisionError"]
     others = ["rank 1 .*extra.*RankFailed", "rank 1 .*the network is gone", "rank 1 of the group has stopped iterating"]
     for rank, outcomes in enumerate(on_ranks(3, job)):
-        for pattern, outcome in zip([*same, *(own if rank == 1 else others), "^None$", "PreconditionFailed"], outcomes, strict=True):
+        for pattern, outcome in zip([*same, *(own if rank == 1 else others), "^None$", "^ModelChangedError"], outcomes, strict=True):
             assert re.search(pattern, outcome), (rank, outcome)
 
 
