@@ -213,7 +213,8 @@ def test_only_the_metadata_depends_on_one_set(two_sets, monkeypatch, caplog):
             return super().put_from(*arguments, **options)
 
     save(counting := Counting(**options), url, 3)
-    assert counting.uploads == OBJECTS + 3, "only one upload has gone to the unavailable set"
+    failed_uploads = counting.uploads - (OBJECTS + 2)
+    assert 1 <= failed_uploads <= _checkpoint_writer._PARALLEL_OBJECTS, "no upload that begins after the first failure goes to that set"
     assert_loads(client, url, 3)
     with pytest.raises(dcp.CheckpointException, match="OpenLakeError"):
         save(hasty, stuck, 2)

@@ -66,11 +66,13 @@ def test_a_bucket_that_uploads_refuses_what_one_write_cannot_do_even_with_replac
     assert stored(local, url) == before
 
 
-@pytest.mark.parametrize("options", [["WriteBack"], ["Backup", "--deletes", "Mirror"]], ids=lambda options: options[0])
-def test_a_model_that_only_the_remote_has_is_not_overwritten_with_another(link, local, origin, bucket_url, options):
-    url = link(*options) + "/model/"
+@pytest.mark.parametrize(("mode", "has_read_index"), [("WriteBack", False), ("WriteBack", True), ("Backup --deletes Mirror", False)])
+def test_a_model_that_only_the_remote_has_is_not_overwritten_with_another(link, local, origin, bucket_url, mode, has_read_index):
+    url = link(*mode.split()) + "/model/"
     save_pretrained(llama(1, step=1), bucket_url + "/model/", client=origin, max_shard_size=SHARD_BYTES[2])
     before = stored(origin, bucket_url + "/model/")
+    if has_read_index:
+        local.stat(url + "model.safetensors.index.json")
     with pytest.raises(FileExistsError, match="config.json"):
         save_pretrained(llama(2, step=2), url, replace=True, client=local)
     local.flush(url)
@@ -94,7 +96,7 @@ def test_no_order_of_uploads_mixes_saves_of_a_variant(link, local, replica):
         saves.append(stored(local, url))
     check_every_order(replica, saves, 2, variant="half")
     save_pretrained(llama(5), url, client=local)
-    assert numbers_of(from_pretrained(Model, url, client=local, variant="half")) == {4}
+    assert numbers_of(from_pretrained(Model, url, client=local, variant="half")) == {2}
 
 
 def test_the_shards_of_other_libraries_are_never_overwritten(link, local):

@@ -7,7 +7,7 @@ import safetensors.torch
 import torch
 from transformers import AutoModel, AutoModelForCausalLM, LlamaConfig, LlamaForCausalLM
 
-from openlake import Client, _streamed_weights
+from openlake import Client, ModelChangedError, _streamed_weights
 from openlake._pretrained_folder import PretrainedFolder
 from openlake.transformers import from_pretrained, save_pretrained
 
@@ -73,7 +73,7 @@ def test_a_failed_read_is_the_error_of_the_load(client, prefix, model, monkeypat
 
     needs_files = _streamed_weights._needs_files
     monkeypatch.setattr(_streamed_weights, "_needs_files", delete_shards)
-    with pytest.raises(FileNotFoundError):
+    with pytest.raises(ModelChangedError, match="has no objects"):
         from_pretrained(AutoModelForCausalLM, prefix, client=client)
 
 

@@ -1,6 +1,5 @@
 """Observes whether the remote of a target's link holds a save that the bucket does not show."""
 
-import contextlib
 import itertools
 from collections.abc import Sequence
 from xml.etree import ElementTree
@@ -30,15 +29,7 @@ def observe_remote(target: Target, missing: Sequence[str]) -> Remote:
 
 
 def _read_through(target: Target, link: Link, missing: Sequence[str]) -> Remote:
-    """With WriteBack, the HEAD of a missing key asks the remote."""
-    engine = target.client._engine()
-
-    def is_there(name: str) -> bool:
-        with contextlib.suppress(FileNotFoundError):
-            return bool(send(engine, "HEAD", target.place(name), max_attempts=1))
-        return False
-
-    names = set(itertools.compress(missing, in_parallel(is_there, missing, _THREADS)))
+    names = set(itertools.compress(missing, in_parallel(target.can_be_read, missing, _THREADS)))
     return Remote(names, may_hold_save=bool(names) or link.has_pending_deletes)
 
 

@@ -13,7 +13,7 @@ from .._engine import Engine
 from .._local_io import path_below, replacing
 from .._model_files import CONFIG_NAME, bound_index, parse_config, shards_of
 from .._presence import exists
-from .._requests import Link, find_link, is_replicated
+from .._requests import Link, find_link, is_replicated, send
 from .._threads import in_parallel
 from .._weight_names import BOUND_INDEX, INDEX, INDEX_NAME, SINGLE_NAME, formats, index_name, whole_name
 from .facts import Folder
@@ -61,6 +61,21 @@ class Target:
     def has(self, name: str) -> bool:
         return exists(self.client, self.place(name)) if self.is_bucket else os.path.lexists(self.place(name))
 
+    def can_be_read(self, name: str) -> bool:
+        """With WriteBack, the HEAD of a missing key asks the remote. It is not retried, because a save must not stall with the remote."""
+        with contextlib.suppress(FileNotFoundError):
+            return bool(send(self.client._engine(), "HEAD", self.place(name), max_attempts=1))
+        return False
+
+    def _has_shard(self, name: str) -> bool:
+        """True if in doubt. Until an import, a linked bucket can list an index without its shards."""
+        link = self.link_of(self.client._engine(), self.root) if self.is_bucket else None
+        if link is None or link.mode != "WriteBack":
+            return self.has(name)
+        with contextlib.suppress(OSError):
+            return self.can_be_read(name)
+        return True
+
     def observe(self, new: Iterable[str], also: Collection[str] = ()) -> Folder:
         """The folders of the new files. `also` are files that exist although no listing shows them, as at the remote of a link."""
         by_prefix = defaultdict[str, set[str]](set)
@@ -75,7 +90,7 @@ class Target:
         indexes = self._read_indexes(names)
         unseen = sorted(set[str]().union(*indexes.values()) - names)
         # An index may name files in other folders. Without the permission to list, they are taken to be there.
-        names.update(itertools.compress(unseen, in_parallel(self.has, unseen, _THREADS)) if is_listed else unseen)
+        names.update(itertools.compress(unseen, in_parallel(self._has_shard, unseen, _THREADS)) if is_listed else unseen)
         return Folder(names, indexes, bound, is_listed=is_listed)
 
     def _names_in(self, prefix: str, new: set[str]) -> tuple[set[str], bool]:

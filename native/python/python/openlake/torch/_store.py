@@ -81,9 +81,10 @@ def _observe(target: Target, saved: Mapping[str, Parts]) -> tuple[Folder, Remote
     folder = target.observe(saved)
     wholes = [whole_name(name) or name for name in saved if is_entry(name)]
     wanted = {*filter(is_model_file, saved), *wholes, *map(index_name, wholes)}
-    # A folder that has weights shows what its remote has.
+    missing = sorted(name for name in wanted - {*folder.names} if not SHARD.fullmatch(name))
+    # The remote has the same form of weights as the folder.
     has_weights = any(map(is_entry, folder.names))
-    remote = observe_remote(target, [] if has_weights else sorted(name for name in wanted - {*folder.names} if not SHARD.fullmatch(name)))
+    remote = observe_remote(target, [name for name in missing if not (has_weights and is_entry(name))])
     if remote.names:
         folder = target.observe(saved, also=remote.names)
     return folder._replace(unfinished=_unfinished_shards(target, folder)), remote
