@@ -1,7 +1,7 @@
 """Decides which old files are deleted: the shards that a new index has replaced, or on request a whole model."""
 
 from .._model_files import ADAPTER_CONFIG_NAME, CONFIG_NAME
-from .._weight_names import BOUND_INDEX, INDEX, SHARD, has_save_id, is_saved_shard, usual_name, whole_name
+from .._weight_names import BOUND_INDEX, INDEX, SHARD, has_save_id, index_name, is_saved_shard, usual_name, whole_name
 from .conflicts import Conflict
 from .facts import Change, Folder
 from .order import is_marker
@@ -11,19 +11,27 @@ from .roles import ADAPTER_FAMILY, MAIN_FAMILY, base_of, beside, family_of, is_a
 def replaced_shards(folder: Folder, change: Change) -> list[str]:
     """With those of interrupted saves. A save that is still running loses its shards too, and notices that at its commit."""
     written = {index for index in change.indexes if change.writes(index)}
-    wholes = set(map(whole_name, written))
-    unbound = {index for index in folder.indexes if whole_name(index) in wholes and _is_unbound(index, folder, change)}
-    staying = [shards for index, shards in folder.indexes.items() if index not in change.files and index not in unbound]
+    broken = {index for index in folder.indexes if _is_broken_beside_new_file(index, folder, change)}
+    wholes = set(map(whole_name, written | broken))
+    obsolete = broken | {index for index in folder.indexes if whole_name(index) in wholes and _is_unbound(index, folder, change)}
+    staying = [shards for index, shards in folder.indexes.items() if index not in change.files and index not in obsolete]
     in_use = set(change.files).union(*change.indexes.values(), *staying)
 
-    replaced = {shard for index in written | unbound for shard in folder.indexes.get(index, ()) if shard in folder.names}
+    replaced = {shard for index in written | obsolete for shard in folder.indexes.get(index, ()) if shard in folder.names}
     for name in filter(SHARD.fullmatch, folder.names):
         if whole_name(name) in wholes and (has_save_id(name) or is_saved_shard(name) and not change.is_copy):
             replaced.add(name)
     # An interrupted copy has left these, if it had already switched to their renamed successors.
     renamed = {usual_name(shard) for shards in change.indexes.values() for shard in shards if has_save_id(shard)}
     replaced.update(name for name in renamed if name in folder.names)
-    return sorted(filter(change.may_remove, (replaced | unbound) - in_use))
+    return sorted(filter(change.may_remove, (replaced | obsolete) - in_use))
+
+
+def _is_broken_beside_new_file(index: str, folder: Folder, change: Change) -> bool:
+    """vLLM would go on failing on this index. It sorts after its shards, so it hides them until they are deleted."""
+    whole, shards = whole_name(index) or index, folder.indexes[index]
+    is_replaced = not change.is_copy and change.writes(whole) and index == index_name(whole) and index not in change.files
+    return is_replaced and not (shards and all(shard in folder.names for shard in shards))
 
 
 def _is_unbound(index: str, folder: Folder, change: Change) -> bool:
