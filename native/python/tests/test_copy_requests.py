@@ -167,3 +167,13 @@ def test_files_of_any_length_are_found_equal_by_their_md5(copy, bucket_url, tmp_
     folder = write(tmp_path, {str(number): os.urandom(size) for number, size in enumerate(sizes)})
     copy(folder, f"{bucket_url}/")
     assert copy(folder, f"{bucket_url}/") == (0, {"list": 1})
+
+
+def test_a_listed_file_that_is_deleted_with_the_old_model_is_written_again(copy, proxied, origin, bucket_url, tmp_path):
+    header = b'{"weight":{"dtype":"U8","shape":[1],"data_offsets":[0,1]}}'
+    weights = len(header).to_bytes(8, "little") + header + b"w"
+    old = {"config.json": b'{"layers": 1}', "model.safetensors.index.json": b'{"weight_map": {"weight": "part"}}', "part": weights}
+    new = {"config.json": b'{"layers": 2}', "model.safetensors": weights, "part": weights}
+    copy(write(tmp_path / "old", old), f"{bucket_url}/")
+    _copy.copy(proxied, str(write(tmp_path / "new", new)), f"{bucket_url}/", False, _copy.Options(replace=True))
+    assert {info.url.rpartition("/")[2]: origin.get(info.url) for info in origin.list(f"{bucket_url}/")} == new

@@ -79,6 +79,8 @@ class Copy:
 
     def _delete(self, name: str) -> None:
         self.target.delete(name)
+        if self.target.is_bucket:
+            self._comparisons.listing.note_deletion(self.target.place(name))
 
     def _write(self, files: list[File]) -> list[Outcome]:
         batched = self._copy_in_batches(files)

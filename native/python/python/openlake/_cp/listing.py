@@ -39,6 +39,11 @@ class Listing:
         pages = self._listed()
         return url in self._urls and url <= pages.last_url and url not in pages.objects
 
+    def note_deletion(self, url: str) -> None:
+        with self._lock:
+            if self._pages is not None:
+                self._pages.objects.pop(url, None)
+
     def _listed(self) -> _Pages:
         with self._lock:
             if self._pages is None:
