@@ -61,16 +61,17 @@ export const SHARES = [
     name: 'torch',
     folders: [
       ...inPackage('torch', 'lightning.py', 'trainer.py', 'transformers.py', '_model*', '_pretrained*', '_publish'),
-      ...inPackage('_internals.py', '_invalidated_files.py', '_versions*', '_weight_names.py', '_write_quorum.py'),
+      ...inPackage('_internals.py', '_invalidated_files.py', '_conditional.py', '_versions*', '_weight_names.py', '_write_quorum.py'),
       'native/python/tests/torch',
-      'test/gpu',
+      ...below('test', 'fixtures/old-folders.tar.xz', 'gpu'),
     ],
   },
   {
     name: 'engines',
     folders: [
       ...inPackage('*vllm*', 'lmcache*', 'sglang*', '_connector', '_kv', '_blocks.py', '_engine_*'),
-      ...inPackage('_internals.py', '_model_files.py', '_model_mirror.py', '_weight_names.py', 'torch/_load.py'),
+      ...inPackage('_internals.py', '_model_files.py', '_model_mirror.py', '_weight_names.py'),
+      ...inPackage('torch/_iterate.py', 'torch/_load.py', 'torch/_reloading.py', 'torch/_selection.py'),
       'native/python/tests/engines',
     ],
   },
