@@ -123,6 +123,12 @@ def test_what_mixes_no_model_needs_no_option(places, old, new):
     assert not codes(places.copy()) and places.read() == new
 
 
+def test_a_single_file_takes_the_place_of_an_index_whose_shards_are_gone(places):
+    places.fill({SINGLE: NEW}, {SINGLE: OLD, INDEX: sharded(b"old")[INDEX]})
+    places.copy()
+    assert places.read() == {SINGLE: NEW}
+
+
 def loaded(files):
     return [files[name] for name in json.loads(files[INDEX])["weight_map"].values()]
 

@@ -5,6 +5,7 @@ folder are 1, and those of the last are 2. Add folders to it, but never change o
 """
 
 import tarfile
+import time
 
 import pytest
 import torch
@@ -54,8 +55,9 @@ def old_files(folder):
 
 def restore(client, folder, prefix):
     files = old_files(folder)
-    for name, data in files.items():
-        client.put_from(prefix + name, data)
+    # Each save has written its index last.
+    for name in sorted(files, key=lambda name: name.endswith(".index.json")):
+        client.put_from(prefix + name, files[name])
     return files
 
 
@@ -73,6 +75,17 @@ def test_a_model_loads_or_says_why_not(origin, prefix, folder):
     tensors, pretrained = MODELS[folder]
     check_load(lambda: numbers_in(load_file(prefix, client=origin).values()), tensors)
     check_load(lambda: numbers_of(from_pretrained(Model, prefix, client=origin)), pretrained)
+
+
+def test_shards_of_the_first_release_do_not_hide_a_newer_file(origin, prefix, s3, bucket):
+    def modified(name):
+        return s3.head_object(Bucket=bucket, Key=(prefix + name).split("/", 3)[3])["LastModified"]
+
+    files = restore(origin, "0.2.0/shards-beside-older-file", prefix)
+    while modified("model.safetensors") <= modified("model.safetensors.index.json"):
+        time.sleep(0.1)
+        origin.put_from(prefix + "model.safetensors", files["model.safetensors"])
+    check_load(lambda: load_file(prefix, client=origin), "may be two models")
 
 
 @pytest.mark.parametrize("file_count", [1, 2])

@@ -30,7 +30,10 @@ def replaced_shards(folder: Folder, change: Change) -> list[str]:
 def _is_broken_beside_new_file(index: str, folder: Folder, change: Change) -> bool:
     """vLLM would go on failing on this index. It sorts after its shards, so it hides them until they are deleted."""
     whole, shards = whole_name(index) or index, folder.indexes[index]
-    is_replaced = not change.is_copy and change.writes(whole) and index == index_name(whole) and index not in change.files
+    is_replaced = change.writes(whole) and index == index_name(whole) and index not in change.files
+    if change.is_copy and any(whole_name(name) == whole for name in filter(SHARD.fullmatch, folder.names)):
+        # A copy leaves the shards of others, so the index must go on hiding them.
+        return False
     return is_replaced and not (shards and all(shard in folder.names for shard in shards))
 
 

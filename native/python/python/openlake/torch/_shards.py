@@ -3,11 +3,14 @@
 import re
 from collections.abc import Callable, Collection
 from dataclasses import dataclass
+from datetime import datetime
+from email.utils import parsedate_to_datetime
 from typing import TypeVar
 
 from .. import Client
 from .._errors import not_found
 from .._invalidated_files import is_invalidated
+from .._requests import send
 from .._threads import in_parallel
 from .._weight_names import CONSOLIDATED, INDEX_NAME, SAVE_ID_KEY, SHARD, SINGLE_NAME, UNFINISHED_NAME, index_name, usual_name, whole_name
 from ._header import MAX_JSON_BYTES, Header, SafetensorsError, invalid, parse_json, read_header
@@ -64,6 +67,10 @@ def _names_in(client: Client, prefix: str) -> list[str]:
     return [name for entry in client.list(prefix) if "/" not in (name := entry.url[len(prefix) :])]
 
 
+def _modified(client: Client, url: str) -> datetime:
+    return parsedate_to_datetime(send(client._engine(), "HEAD", url).headers["last-modified"])
+
+
 def _choose(client: Client, single: str, index_url: str, index: _Index) -> _Index | list[str]:
     """For a folder with both forms of a model. transformers loads the single file, and vLLM the index."""
     first = if_visible(lambda: read_header(client, min(index.files.values()))) if index.files else None
@@ -71,7 +78,7 @@ def _choose(client: Client, single: str, index_url: str, index: _Index) -> _Inde
         # transformers deletes the shards that a single file replaces, but not their index.
         warn(f"loading {single}, but vLLM fails on {index_url}, whose shards are gone: delete that index")
         return [single]
-    if index.save_id is None and SAVE_ID_KEY in first.metadata:
+    if index.save_id is None and SAVE_ID_KEY in first.metadata and _modified(client, single) <= _modified(client, index_url):
         # Release 0.2.0 left the file that its save replaced.
         warn(f"loading {index_url}, but other programs may load the older {single}: delete that file")
         return index
