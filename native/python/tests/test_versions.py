@@ -62,17 +62,38 @@ def test_publishers_get_distinct_numbers_and_spare_each_others_drafts(origin, ur
     assert set(origin.list_folder(url)[1]) == {each.url for each in versions.list()}
 
 
-def test_a_draft_is_deleted_after_a_day_and_can_then_not_be_published(origin, s3, bucket, url, monkeypatch):
-    with pytest.raises(OpenLakeError, match="more than 24 hours ago"), ModelVersions(url).publish() as abandoned:
+def test_a_draft_that_is_not_renewed_is_deleted_and_can_then_not_be_published(origin, s3, bucket, url, monkeypatch):
+    with pytest.raises(OpenLakeError, match="has not renewed it for 10 minutes"), ModelVersions(url).publish() as abandoned:
         origin.put_from(abandoned + "first", b"data")
         s3.create_multipart_upload(Bucket=bucket, Key=abandoned.split("/", 3)[3] + "second")
         now = time.time
         monkeypatch.setattr(_versions.time, "time", lambda: now() + DRAFT_SECONDS + 1)
-        published = publish(origin, url, "a")
+        with ModelVersions(url).publish() as published:
+            assert not list(origin.list(abandoned)) and "Uploads" not in s3.list_multipart_uploads(Bucket=bucket)
+            origin.put_from(published + "weights", b"data")
         monkeypatch.undo()
-        assert not list(origin.list(abandoned)) and "Uploads" not in s3.list_multipart_uploads(Bucket=bucket)
         origin.put_from(abandoned + "late", b"data")
     assert origin.list_folder(url)[1] == [published] == [ModelVersions(url).latest().url]
+
+
+def test_a_long_save_renews_its_draft(origin, url, monkeypatch):
+    monkeypatch.setattr(_versions, "_RENEWAL_SECONDS", 0.01)
+    with ModelVersions(url).publish() as slow:
+        origin.put_from(slow + "weights", b"slow")
+        later = time.time() + 10 * DRAFT_SECONDS
+        monkeypatch.setattr(_versions.time, "time", lambda: later)
+        while [*json.loads(origin.get(url + INDEX))["drafts"].values()] != [later]:
+            time.sleep(0.01)
+        publish(origin, url, "a")
+    assert ModelVersions(url).latest().url == slow
+
+
+def test_a_reader_follows_a_prefix_that_was_deleted_and_begun_again(origin, url):
+    publish(origin, url, "a")
+    old = ModelVersions(url).latest()
+    origin.delete(url + INDEX)
+    new = publish(origin, url, "b")
+    assert ModelVersions(url).wait(old, timeout=0).url == new
 
 
 @pytest.mark.parametrize("proxy", ["openlake"], indirect=True)
@@ -135,8 +156,9 @@ def test_bad_arguments_and_a_foreign_index_are_named(origin, url, bucket_url):
     for keep in (0, True, "3"):
         with pytest.raises(ValueError, match=f"keep is {keep!r}"):
             ModelVersions(url, keep)
-    with pytest.raises(TypeError, match="metadata is"), ModelVersions(url).publish({"loss": object()}):
-        pass
+    for loss in (object(), float("nan")):
+        with pytest.raises(TypeError, match="metadata is"), ModelVersions(url).publish({"loss": loss}):
+            pass
     with pytest.raises(FileNotFoundError, match="NoSuchBucket"):
         ModelVersions(f"{bucket_url}-missing/").wait()
     for text in (b"[]", json.dumps({"format": 1, "versions": [], "drafts": {}, "retired": [""]}).encode(), b'{"format": 2}'):

@@ -84,7 +84,7 @@ def cached_folder(client: Client, url: str, subfolder: str | None = None, cache_
 
 
 class PretrainedFolder:
-    """A temporary folder, which stays until this process ends unless the load fails.
+    """A temporary folder, which stays until `remove` is called or this process ends.
 
     Weights are anonymous memory under their names, and only during the load. Layers that are offloaded to a disk read them later, so
     in that case they are files. If transformers streams them, they hold only their headers.

@@ -1,5 +1,6 @@
 """Takes the files of a `save_pretrained` from its temporary folder and from memory, and stores them in a bucket."""
 
+import functools
 import os
 import tempfile
 from collections.abc import Callable, Mapping
@@ -9,6 +10,7 @@ from ._client import Client, client_or_default
 from ._invalidated_files import is_invalidated
 from ._model_files import model_prefix, read_local
 from ._pretrained_options import NOT_FOR_BUCKETS, refuse_options
+from ._pretrained_settings import resave
 from ._pretrained_weights import save_keeping_weights
 from ._publish.layout import Parts, new_save_id
 from ._weight_names import SAVE_ID_KEY, SHARD
@@ -59,7 +61,7 @@ def save_to_bucket(
     for name, (tensors, metadata) in weights.items():
         files[name] = serialize(tensors, {**(metadata or {}), SAVE_ID_KEY: save_id} if SHARD.fullmatch(name) else metadata)
     if files:
-        store_files(client, prefix, files, save_id, own)
+        store_files(client, prefix, files, save_id, own._replace(resave=functools.partial(resave, obj)))
     if type(result) in (list, tuple):
         return type(result)(each.replace(folder + os.sep, prefix, 1) if isinstance(each, str) else each for each in result)
     return result

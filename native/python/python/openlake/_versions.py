@@ -7,6 +7,7 @@ import json
 import math
 import numbers
 import random
+import threading
 import time
 import uuid
 import warnings
@@ -27,6 +28,7 @@ from ._versions_index import DRAFT_SECONDS, Entry, VersionsIndex, decode
 T = TypeVar("T")
 
 _POLL_SECONDS = 0.25
+_RENEWAL_SECONDS = DRAFT_SECONDS / 10
 _MAX_LOADS = 10
 # In each round, one of the simultaneous publishers succeeds.
 _MAX_ROUNDS = 100
@@ -75,16 +77,18 @@ class ModelVersions:
 
         Raises:
             FileNotFoundError: The block has saved nothing.
-            OpenLakeError: The block has taken more than a day, and another publisher has deleted its files.
+            OpenLakeError: The process could not renew its folder for ten minutes, and another publisher has deleted its files.
         """
         stored = _as_json(metadata)
         now = time.time()
         folder = f"{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime(now))}-{uuid.uuid4().hex[:12]}"
-        # This finishes the cleanup of the previous publisher, and makes room.
+        # This finishes the cleanup of earlier publishers, and makes room.
         deleted = self._delete_retired(self._read()[0])
-        self._update(lambda index: index.without_retired(deleted).with_draft(folder, now))
+        index = self._update(lambda index: index.without_retired(deleted).with_draft(folder, now))
         try:
-            yield self._url_of(folder)
+            with self._renewing(folder):
+                self._delete_retired(index)
+                yield self._url_of(folder)
             self._require_files(folder)
         except BaseException:
             with contextlib.suppress(OSError):
@@ -93,7 +97,7 @@ class ModelVersions:
         index = self._update(lambda index: index.with_version(folder, stored, self._keep))
         if index.entry_of(folder) is None:
             self._delete_folder(folder)
-            problem = f"it was begun more than {DRAFT_SECONDS // 3600} hours ago, or {self._index_url} was replaced"
+            problem = f"this process has not renewed it for {DRAFT_SECONDS // 60} minutes, or {self._index_url} was replaced"
             raise failed(f"{self._url_of(folder)} was not published, because {problem}", "DraftExpired")
         self._delete_retired(index)
 
@@ -124,7 +128,8 @@ class ModelVersions:
         deadline = time.monotonic() + (math.inf if timeout is None else timeout)
         while True:
             latest = self.latest()
-            if latest is not None and latest.number > number:
+            # The numbers start again if the prefix was deleted.
+            if latest is not None and (latest.url != after.url if isinstance(after, ModelVersion) else latest.number > number):
                 return latest
             if (remaining := deadline - time.monotonic()) <= 0:
                 raise timed_out(f"{self.url} has no version after {number} within {timeout} s", "WaitTimeout")
@@ -195,6 +200,23 @@ class ModelVersions:
             time.sleep(random.uniform(0, _MAX_PAUSE_SECONDS))
         raise failed(f"other publishers have replaced {self._index_url} {_MAX_ROUNDS} times during one update", "SaveConflict")
 
+    @contextlib.contextmanager
+    def _renewing(self, folder: str) -> Iterator[None]:
+        """A renewal that is still running afterwards changes nothing, because the folder is then no draft."""
+        has_ended = threading.Event()
+
+        def renew() -> None:
+            while not has_ended.wait(_RENEWAL_SECONDS):
+                # The commit reports a draft that is lost.
+                with contextlib.suppress(OSError, ValueError):
+                    self._update(lambda index: index.with_renewal(folder, time.time()))
+
+        threading.Thread(target=renew, name="openlake-draft", daemon=True).start()
+        try:
+            yield
+        finally:
+            has_ended.set()
+
     def _require_files(self, folder: str) -> None:
         with contextlib.suppress(PermissionError):
             if next(self._client.list(self._url_of(folder)), None) is None:
@@ -234,7 +256,7 @@ def _abort_uploads(client: Client, prefix: str) -> None:
 def _as_json(metadata: Mapping[str, Any] | None) -> dict[str, Any]:
     """As readers will get it. A value that JSON lacks must fail before the save."""
     try:
-        stored: dict[str, Any] = json.loads(json.dumps(dict(metadata or {})))
+        stored: dict[str, Any] = json.loads(json.dumps(dict(metadata or {}), allow_nan=False))
     except (TypeError, ValueError) as error:
         raise TypeError(f"metadata is {metadata!r}, expected a dict of JSON values: {error}") from error
     return stored

@@ -7,8 +7,8 @@ from typing import Any, NamedTuple
 from ._model_files import encode_json
 
 _FORMAT = 1
-# A publisher that has not finished by then is taken for dead.
-DRAFT_SECONDS = 24 * 3600
+# A publisher that has not renewed its draft for so long is taken for dead.
+DRAFT_SECONDS = 600
 
 
 class Entry(NamedTuple):
@@ -22,7 +22,7 @@ class VersionsIndex(NamedTuple):
 
     # The oldest first.
     versions: tuple[Entry, ...] = ()
-    # When each folder that is being written was begun, in seconds since 1970.
+    # When the publisher of each folder that is being written has last renewed it, in seconds since 1970.
     drafts: Mapping[str, float] = {}
     # The folders that are to be deleted.
     retired: frozenset[str] = frozenset()
@@ -31,13 +31,16 @@ class VersionsIndex(NamedTuple):
         return next((entry for entry in self.versions if entry.folder == folder), None)
 
     def with_draft(self, folder: str, now: float) -> "VersionsIndex":
-        abandoned = [name for name, begun in self.drafts.items() if now - begun > DRAFT_SECONDS]
+        abandoned = [name for name, renewed in self.drafts.items() if now - renewed > DRAFT_SECONDS]
         index = self.without_drafts(abandoned)
         return index._replace(drafts={**index.drafts, folder: now})
 
+    def with_renewal(self, folder: str, now: float) -> "VersionsIndex":
+        return self._replace(drafts={**self.drafts, folder: now}) if folder in self.drafts else self
+
     def without_drafts(self, folders: Collection[str]) -> "VersionsIndex":
         """Retires them, unless they have become versions."""
-        drafts = {name: begun for name, begun in self.drafts.items() if name not in folders}
+        drafts = {name: renewed for name, renewed in self.drafts.items() if name not in folders}
         return self._replace(drafts=drafts, retired=self.retired.union(self.drafts.keys() - drafts.keys()))
 
     def with_version(self, folder: str, metadata: Mapping[str, Any], keep: int | None) -> "VersionsIndex":
@@ -49,7 +52,7 @@ class VersionsIndex(NamedTuple):
         first_kept = 0 if keep is None else max(len(versions) - keep, 0)
         return VersionsIndex(
             versions=versions[first_kept:],
-            drafts={name: begun for name, begun in self.drafts.items() if name != folder},
+            drafts={name: renewed for name, renewed in self.drafts.items() if name != folder},
             retired=self.retired.union(entry.folder for entry in versions[:first_kept]),
         )
 

@@ -135,11 +135,11 @@ def _load_in_folder(
     if kind == "none" and not options.get("gguf_file") and (cached := _cached(client, url, subfolder, options.get("cache_dir"))):
         _rename(loaded := load(cached), {cached: url}, set())
         return loaded
-    with contextlib.ExitStack() as on_failure, contextlib.ExitStack() as held:
+    with contextlib.ExitStack() as cleanup, contextlib.ExitStack() as held:
 
         def create(url: str, subfolder: str | None) -> PretrainedFolder:
             folder = PretrainedFolder(client, url, subfolder, options, progress)
-            on_failure.callback(folder.remove)
+            cleanup.callback(folder.remove)
             urls[folder.path] = url
             attempt.urls.append(folder.prefix)
             folder.download_small_files()
@@ -176,9 +176,10 @@ def _load_in_folder(
         loaded = load(own.path)
         if model is not None and _is_offloaded(loaded):
             model.keep_weights()
-        # An adapter is read completely, and a server may load thousands.
-        if kind != "adapter":
-            on_failure.pop_all()
+        # A worker may load thousands of adapters or versions. Only classes of other libraries may read their folder later.
+        is_finished = kind == "adapter" or model is not None and type(loaded).__module__.startswith(("transformers.", "peft."))
+        if not is_finished or model is not None and _is_offloaded(loaded):
+            cleanup.pop_all()
     _rename(loaded, urls, set())
     return loaded
 

@@ -138,7 +138,7 @@ def test_a_save_that_finishes_during_another_does_not_delete_its_data(client, ob
 def test_an_overwrite_during_a_load_is_an_error(client, observed, prefix):
     save(client, prefix, 1)
     observed.before = lambda method, *args: save(client, prefix, 2) if method == "get_ranges_into" else None
-    with pytest.raises(dcp.CheckpointException, match="overwritten during the load"):
+    with pytest.raises(dcp.CheckpointException, match="ModelChangedError.*The target was modified"):
         assert_loads(observed, prefix, 1)
 
 

@@ -117,6 +117,31 @@ def parameter_of(model):
     return next(parameter for name, parameter in model.named_parameters() if "lora_B" in name).detach().flatten()[0]
 
 
+@pytest.mark.parametrize("generation", [None, {"bos_token_id": 1, "temperature": 0.5, "do_sample": True}])
+def test_a_model_that_an_older_transformers_has_saved_takes_new_weights(origin, prefix, generation):
+    save_pretrained(llama(1), prefix)
+    config = json.loads(origin.get(prefix + "config.json"))
+    older = {name: value for name, value in config.items() if name not in ("dtype", "rope_parameters", "head_dim", "mlp_bias")}
+    origin.put_from(prefix + "config.json", json.dumps(older | {"torch_dtype": "float32", "rope_theta": 500.0}).encode())
+    origin.delete(prefix + "generation_config.json")
+    if generation:
+        origin.put_from(prefix + "generation_config.json", json.dumps(generation).encode())
+
+    with pytest.raises(FileExistsError, match="config.json"):
+        save_pretrained(llama(2), prefix)
+    model = from_pretrained(Model, prefix)
+    model.load_state_dict(llama(2).state_dict())
+    save_pretrained(model, prefix)
+    assert numbers_of(from_pretrained(Model, prefix)) == {2}
+
+
+def test_a_loaded_model_leaves_no_local_folder(prefix, tmp_path, monkeypatch):
+    save_pretrained(llama(1), prefix)
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+    model = from_pretrained(Model, prefix)
+    assert (numbers_of(model), [*tmp_path.glob("openlake-*")]) == ({1}, [])
+
+
 def test_a_tokenizer_and_a_configuration_can_be_added(origin, prefix):
     save_model(llama(1), prefix)
     save_pretrained(llama(2), prefix)

@@ -18,12 +18,13 @@ from torch.distributed.checkpoint.planner import LoadItemType, LoadPlan, LoadPla
 from torch.futures import Future
 
 from .. import Client
-from .._errors import not_found
+from .._errors import model_changed, not_found
 from .._threads import in_parallel
 from ._checkpoint_format import METADATA_NAME, Location, is_checkpoint_url, location_of, prefix_of
 from ._exchange import read_together
 from ._group import Ranks, joined
 from ._process import client_or_default, error_code, progress_bar
+from ._shards import if_visible
 from ._tensors import allocate, batches, check_target, copy_into, is_plain, relaxed_capture
 from ._transfer import Read, Stored, read_tensors
 
@@ -165,7 +166,10 @@ class StorageReader(storage.StorageReader):
         except FileNotFoundError as error:
             if error_code(error) != "NoSuchKey":
                 raise
-            raise not_found(f"the checkpoint {prefix} was overwritten during the load, or lacks an object: {error}", "NoSuchKey") from error
+            current = if_visible(lambda: client.get(prefix + METADATA_NAME))
+            if current is None or hashlib.sha256(current).hexdigest() != self._digest:
+                raise model_changed(prefix, True, "because its checkpoint was replaced or deleted: load it again") from error
+            raise
 
     def _read_raw(self, client: Client, planner: LoadPlanner, items: list[tuple[ReadItem, Stored]], ranks: Ranks | None) -> None:
         prefix, in_advance = prefix_of(self.checkpoint_id), _resolves_in_advance(planner)

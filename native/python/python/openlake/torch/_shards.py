@@ -10,6 +10,7 @@ from typing import TypeVar
 from .. import Client
 from .._errors import not_found
 from .._invalidated_files import is_invalidated
+from .._model_files import VERSIONS_NAME
 from .._requests import send
 from .._threads import in_parallel
 from .._weight_names import CONSOLIDATED, INDEX_NAME, SAVE_ID_KEY, SHARD, SINGLE_NAME, UNFINISHED_NAME, index_name, usual_name, whole_name
@@ -127,6 +128,8 @@ def _resolve_prefix(client: Client, prefix: str) -> _Index | list[str]:
     if indexes:
         return _read_index(client, indexes[0])
     if not urls:
+        if if_visible(lambda: client.stat(prefix + VERSIONS_NAME)):
+            raise not_found(f"{prefix} has versions of a model: load one with openlake.ModelVersions", "NoSuchKey")
         raise not_found(f"{prefix} has no {INDEX_NAME} and no *.safetensors", "NoSuchKey")
     series = [(match[1], match[2]) for url in urls if (match := _NUMBERED.fullmatch(url))]
     for stem, count in set(series):

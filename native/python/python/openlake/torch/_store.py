@@ -3,7 +3,7 @@
 import contextlib
 import functools
 import hashlib
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from .. import Client, ObjectInfo
@@ -49,6 +49,8 @@ class SaveOptions(NamedTuple):
     replace: bool
     # False if the user has named the file.
     may_change_form: bool = True
+    # For a name and a reader of stored files: what the saving library would write after it has loaded them, or None.
+    resave: Callable[[str, Callable[[str], bytes | None]], bytes | None] = lambda name, read: None
 
 
 class _Overtaken(Exception):
@@ -103,9 +105,17 @@ def _unfinished_shards(target: Target, folder: Folder) -> set[str]:
     return {name for name, is_ours in zip(shards, in_parallel(is_of_save, shards), strict=True) if is_ours}
 
 
-def _change_of(target: Target, folder: Folder, remote: Remote, files: Files) -> Change:
+def _change_of(target: Target, folder: Folder, remote: Remote, files: Files, options: SaveOptions) -> Change:
+    def read(name: str) -> bytes | None:
+        return target.read(name) if name in folder.names else None
+
+    def state_of(name: str, has_same_tokenizer: bool) -> State:
+        state = _compare(target, folder, remote, name, files[name], has_same_tokenizer)
+        resaved = options.resave(name, read) if state in ("changed", "added") else None
+        return "equivalent" if resaved and are_equivalent(name, resaved, files[name][0], has_same_tokenizer) else state
+
     def compare(names: list[str], has_same_tokenizer: bool) -> dict[str, State]:
-        states = in_parallel(lambda name: _compare(target, folder, remote, name, files[name], has_same_tokenizer), names)
+        states = in_parallel(lambda name: state_of(name, has_same_tokenizer), names)
         return dict(zip(names, states, strict=True))
 
     tokenizer = compare([name for name in files if name.startswith("tokenizer")], False)
@@ -242,11 +252,11 @@ def _save_once(target: Target, saved: Files, save_id: str, options: SaveOptions)
     folder, remote = _observe(target, saved)
     may_hold_save = remote.may_hold_save or not folder.is_listed
     files = lay_out(in_stored_form(saved, folder) if options.may_change_form else saved, folder, may_hold_save, save_id)
-    change = _change_of(target, folder, remote, files)
+    change = _change_of(target, folder, remote, files, options)
     if find_conflicts(folder, change, is_exact=options.replace):
         # The old form is of no use then.
         files = lay_out(saved, folder, may_hold_save, save_id)
-        change = _change_of(target, folder, remote, files)
+        change = _change_of(target, folder, remote, files, options)
     request = Request(target.root, options.replace, "replace=True", functools.partial(target.uploads, folder.names))
     plan = plan_publish(folder, change, request)
     written = _Save(target, files, change, _conditions(target, folder, remote, plan)).run(plan, options.has_progress)
