@@ -169,24 +169,11 @@ impl Client {
 
     /// Stores the concatenation of `slices`. `headers` describe the object, as `content-type` does.
     pub fn put(&self, call: &Call<'_>, url: &str, slices: &[Buffer<'_>], existing: Existing, headers: &Pairs) -> Result<ObjectInfo> {
-        self.put_with_hook(call, url, slices, existing, headers, &mut || Ok(()))
-    }
-
-    /// As `put`. `before_commit` runs when only the request that makes the object visible is left, and its error prevents that request.
-    pub fn put_with_hook(
-        &self,
-        call: &Call<'_>,
-        url: &str,
-        slices: &[Buffer<'_>],
-        existing: Existing,
-        headers: &Pairs,
-        before_commit: &mut dyn FnMut() -> Result<()>,
-    ) -> Result<ObjectInfo> {
         let location = Location::of_object(url)?;
         check_headers(headers)?;
         await_gpu(call, slices.iter().copied())?;
         self.run(call, location, |session| {
-            write::put(session, call, location, slices, existing, headers, before_commit)
+            write::put(session, call, location, slices, existing, headers)
         })
     }
 

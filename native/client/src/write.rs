@@ -47,7 +47,7 @@ impl Existing {
     }
 }
 
-/// Stores the concatenation of `slices`. `before_commit` runs as late as possible before readers can see it, and its error prevents that.
+/// Stores the concatenation of `slices`.
 pub(crate) fn put(
     session: &Arc<Session>,
     call: &Call<'_>,
@@ -55,12 +55,10 @@ pub(crate) fn put(
     slices: &[Buffer<'_>],
     existing: Existing,
     headers: &[(String, String)],
-    before_commit: &mut dyn FnMut() -> Result<()>,
 ) -> Result<ObjectInfo> {
     let size: u64 = slices.iter().map(|slice| slice.len() as u64).sum();
     let needs_upload = existing == Existing::ReplaceOnce && size > 0 && discovery::features(session, call)?.is_openlake;
     if size <= PIECE_BYTES && !needs_upload {
-        before_commit()?;
         return upload(
             session,
             call,
@@ -74,8 +72,7 @@ pub(crate) fn put(
     let uploaded = call.parallel(session.config.concurrency, parts, |call, (number, part)| {
         upload_part(session, call, (location, &upload_id), number, &part)
     });
-    let completed =
-        uploaded.and_then(|parts| before_commit().and_then(|()| complete(session, call, (location, &upload_id), &parts, existing, &[])));
+    let completed = uploaded.and_then(|parts| complete(session, call, (location, &upload_id), &parts, existing, &[]));
     completed.map_err(|error| match abort(session, location, &upload_id) {
         Err(failure) if failure.status != 404 => Error {
             message: format!("{}; multipart upload {upload_id} could not be aborted: {failure}", error.message),

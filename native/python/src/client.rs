@@ -189,11 +189,10 @@ impl Client {
         watch: Py<PyAny>,
         url: &str,
         buffers: Vec<Bound<'_, PyAny>>,
-        mode: (String, Option<Py<PyAny>>),
+        mode: &str,
         headers: Pairs,
     ) -> PyResult<(Version, bool)> {
-        let (mode, before_commit) = mode;
-        let existing = match mode.as_str() {
+        let existing = match mode {
             "once" => Existing::ReplaceOnce,
             _ => existing(mode == "exclusive"),
         };
@@ -201,17 +200,10 @@ impl Client {
         let sources = sources.collect::<PyResult<Vec<_>>>()?;
         let slices: Vec<Buffer<'_>> = sources.iter().map(Memory::as_source).collect();
         let total_bytes = slices.iter().map(|slice| slice.len()).sum();
-        let mut raised = None;
-        let result = self.transfer(py, &watch, total_bytes, |call| {
+        let info = self.transfer(py, &watch, total_bytes, |call| {
             call.set_waits_for_sets(mode != "movable");
-            let hook = &mut || {
-                before_commit
-                    .as_ref()
-                    .map_or(Ok(()), |hook| call_back(&mut raised, |py| hook.call0(py)))
-            };
-            self.client.put_with_hook(call, url, &slices, existing, &headers, hook)
-        });
-        let info = raised.map_or(result, Err)?;
+            self.client.put(call, url, &slices, existing, &headers)
+        })?;
         let in_cache = info.in_cache;
         Ok((version_of(info), in_cache))
     }

@@ -7,19 +7,18 @@ once         cannot take effect a second time, when a later save has deleted the
 """
 
 import contextlib
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextvars import ContextVar
 from typing import Literal
 
 PutMode = Literal["replace", "exclusive", "movable", "once"]
 
-# With a function that runs when the bytes are uploaded, before readers can see them.
-put_mode: ContextVar[tuple[PutMode, Callable[[], object] | None]] = ContextVar("put_mode", default=("replace", None))
+put_mode: ContextVar[PutMode] = ContextVar("put_mode", default="replace")
 
 
 @contextlib.contextmanager
-def putting(mode: PutMode, before_commit: Callable[[], object] | None = None) -> Iterator[None]:
-    token = put_mode.set((mode, before_commit))
+def putting(mode: PutMode) -> Iterator[None]:
+    token = put_mode.set(mode)
     try:
         yield
     finally:

@@ -208,7 +208,7 @@ class Upload:
         if self._id is None:
             headers = list((self._headers | self._condition).items())
             mode: PutMode = "exclusive" if self.is_exclusive else "replace"
-            version, in_cache = engine.native.put_from(engine.start(), self.url, [self._buffer], (mode, None), headers)
+            version, in_cache = engine.native.put_from(engine.start(), self.url, [self._buffer], mode, headers)
         else:
             self._finish_parts()
             conditions = list(self._condition.items())
