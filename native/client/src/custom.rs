@@ -4,7 +4,7 @@ use crate::call::Call;
 use crate::cause::explain;
 use crate::connection::Wait;
 use crate::error::{Error, Kind, Result};
-use crate::object::{Location, check_stored, whole_length};
+use crate::object::{Location, Pairs, check_stored, whole_length};
 use crate::read::current_version;
 use crate::request::Request;
 use crate::response::Response;
@@ -17,9 +17,6 @@ use std::time::Duration;
 /// A node may have to fetch the first part from its remote before it responds.
 const FETCH_ALLOWANCE: Duration = Duration::from_secs(60);
 const CHUNK_BYTES: u64 = 4 << 20;
-
-/// Names and values. The names of headers are in lower case.
-pub type Pairs = [(String, String)];
 
 /// A request without object data.
 pub struct Custom<'a> {

@@ -62,6 +62,11 @@ impl From<Malformed> for Error {
 }
 
 impl Error {
+    /// Whether all other keys would fail in the same way, each after its own retries.
+    pub(crate) fn ends_operation(&self) -> bool {
+        matches!(self.kind, Kind::Cancelled | Kind::Unreachable | Kind::TimedOut | Kind::Tls)
+    }
+
     pub fn new(kind: Kind, code: &str, message: impl Into<String>) -> Error {
         Error {
             kind,

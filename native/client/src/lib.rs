@@ -68,12 +68,12 @@ pub use call::{Call, Throttling};
 pub use client::Client;
 pub use cluster::{Cluster, ClusterIdentity};
 pub use config::{Config, Credentials, Endpoint, Transport};
-pub use custom::{Custom, Pairs, Reply};
+pub use custom::{Custom, Reply};
 pub use digests::md5_of_each;
 pub use download::Sink;
 pub use error::{Error, Kind, Result};
 pub use list::{Listing, Page};
-pub use object::{Allocator, Described, ObjectInfo};
+pub use object::{Allocator, Described, ObjectInfo, Pairs};
 pub use openlake_arena::engine::copy;
 pub use openlake_arena::{
     ArenaError, Buffer, BufferMut, DeviceMemory, DeviceSpan, Fence, Gpu, HostMemory, RailStats, RelaxedCapture, is_accessible,

@@ -53,11 +53,6 @@ fn key_lines(locations: &[Location<'_>]) -> String {
     locations.iter().map(|location| encode_key(location.key) + "\n").collect()
 }
 
-/// Whether all other keys would fail in the same way, each after its own retries.
-pub(crate) fn ends_operation(error: &Error) -> bool {
-    matches!(error.kind, Kind::Cancelled | Kind::Unreachable | Kind::TimedOut | Kind::Tls)
-}
-
 /// With `keep_errors`, an object that cannot be read fails only its own result.
 pub(crate) fn get_many<A: Allocator>(
     session: &Arc<Session>,
@@ -73,7 +68,7 @@ pub(crate) fn get_many<A: Allocator>(
         let mut entries: Entries<A::Buffer> = group.iter().map(|_| None).collect();
         if group.len() > 1 {
             match get_batch(session, call, group, allocator, &mut entries) {
-                Err(error) if ends_operation(&error) => return Err(error),
+                Err(error) if error.ends_operation() => return Err(error),
                 Err(error) if error.code == "NoSuchBucket" => entries.fill_with(|| Some(Err(error.clone()))),
                 // One unreadable object aborts the whole response. Single requests find out which one it is.
                 _ => {}
@@ -83,7 +78,7 @@ pub(crate) fn get_many<A: Allocator>(
         for (location, entry) in group.iter().zip(entries) {
             let result = entry.unwrap_or_else(|| read::get(session, call, *location, allocator));
             match result.map_err(|error| error.about(location.url)) {
-                Err(error) if !keep_errors || ends_operation(&error) => return Err(error),
+                Err(error) if !keep_errors || error.ends_operation() => return Err(error),
                 result => results.push(result),
             }
         }

@@ -7,6 +7,9 @@ use openlake_codec::{CACHE_WRITE_HEADER, Framing, Head};
 pub(crate) const CRC64_HEADER: &str = "x-amz-checksum-crc64nvme";
 const MAX_KEY_BYTES: usize = 1024;
 
+/// Names and values. The names of headers are in lower case.
+pub type Pairs = [(String, String)];
+
 pub(crate) fn crc64_of(slices: &[&[u8]]) -> u64 {
     let mut crc = Crc64::new();
     for slice in slices {

@@ -3,8 +3,8 @@
 use crate::call::lock;
 use openlake_arena::RailStats;
 use std::collections::BTreeMap;
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
 
 /// Why bytes did not take a faster path: the name of a node's decline, or one of [`reason`].
 pub(crate) type Reason = &'static str;
@@ -84,7 +84,7 @@ impl Counters {
 
     fn add_fallback(&self, path: &'static str, reason: Reason, bytes: u64) {
         if bytes > 0 {
-            let mut fallbacks = self.fallbacks.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut fallbacks = lock(&self.fallbacks);
             *fallbacks.entry((path, reason)).or_default() += bytes;
         }
     }
@@ -98,7 +98,7 @@ impl Counters {
     }
 
     pub(crate) fn fallbacks(&self) -> Fallbacks {
-        self.fallbacks.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        lock(&self.fallbacks).clone()
     }
 }
 

@@ -1,12 +1,10 @@
 //! Uploads: one PutObject, or a parallel multipart upload that is aborted if it fails.
 
 use crate::call::Call;
-use crate::custom::Pairs;
 use crate::descriptors::Purpose;
 use crate::discovery;
 use crate::error::{Error, Result};
-use crate::many::ends_operation;
-use crate::object::{CRC64_HEADER, Location, ObjectInfo, check_stored, encode_crc64};
+use crate::object::{CRC64_HEADER, Location, ObjectInfo, Pairs, check_stored, encode_crc64};
 use crate::pieces::{PIECE_BYTES, part_bytes, plan_parts};
 use crate::request::Request;
 use crate::session::Session;
@@ -105,7 +103,7 @@ pub(crate) fn put_many(
             return Ok(None);
         }
         match put(call, object).inspect_err(|_| has_failed.store(true, Ordering::Relaxed)) {
-            Err(error) if ends_operation(&error) => Err(error),
+            Err(error) if error.ends_operation() => Err(error),
             result => Ok(Some(result)),
         }
     })

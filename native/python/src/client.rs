@@ -6,6 +6,7 @@ use crate::memory::{Memory, disjoint_groups};
 use crate::new_bytes::{BytesAllocator, NewBytes};
 use crate::operation::{call_back, exception, raise, run};
 use crate::stats::describe;
+use crate::tuples::{Pairs, Version, version_of};
 use openlake_client::{
     Buffer, CaBundle, Call, Cluster, ClusterIdentity, Config, Credentials, Custom, Endpoint, Existing, Listing, ObjectInfo, Transport,
 };
@@ -31,19 +32,12 @@ pub(crate) struct Settings {
     wait_for_rate_limits: bool,
 }
 
-/// Size, ETag and version ID.
-pub(crate) type Version = (u64, String, Option<String>);
-pub(crate) type Pairs = Vec<(String, String)>;
 /// Objects with their URLs, times and storage classes, the URLs of folders, and the continuation token.
 type Listed = (Vec<(String, Version, Option<u64>, Option<String>)>, Vec<String>, Option<String>);
 /// Size, ETag and CRC.
 type Part = (u64, String, Option<u64>);
 /// The names and URLs of the nodes, the cluster's ID, and whether every node reports it.
 type KnownNodes = (Vec<(String, String)>, Option<String>, bool);
-
-pub(crate) fn version_of(info: ObjectInfo) -> Version {
-    (info.size, info.etag, info.version_id)
-}
 
 fn existing(is_exclusive: bool) -> Existing {
     if is_exclusive { Existing::Keep } else { Existing::Replace }

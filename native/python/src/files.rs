@@ -1,8 +1,8 @@
 //! The operations with which the package copies local files. It reads and writes the files itself.
 
-use crate::client::{Pairs, Version, version_of};
 use crate::memory::Memory;
 use crate::operation::{call_back, exception, run};
+use crate::tuples::{Pairs, Version, version_of};
 use openlake_client::{BufferMut, Client, NewObject, ObjectInfo};
 use pyo3::IntoPyObjectExt;
 use pyo3::exceptions::PyValueError;

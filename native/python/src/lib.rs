@@ -14,6 +14,7 @@ mod new_bytes;
 mod operation;
 mod region;
 mod stats;
+mod tuples;
 
 use memory::Memory;
 use pyo3::exceptions::PyValueError;

@@ -1,0 +1,11 @@
+//! The tuples in which objects and headers pass between Python and the client.
+
+use openlake_client::ObjectInfo;
+
+/// Size, ETag and version ID.
+pub(crate) type Version = (u64, String, Option<String>);
+pub(crate) type Pairs = Vec<(String, String)>;
+
+pub(crate) fn version_of(info: ObjectInfo) -> Version {
+    (info.size, info.etag, info.version_id)
+}
