@@ -3,6 +3,7 @@ import { AwsError, type AwsRequest, parseResponse, sendSigned } from '../client/
 import type { HttpResponse } from '../client/http-request.ts';
 import type { Signer } from '../client/sign-request.ts';
 import { messageOf } from '../text/message-of.ts';
+import { OLDEST_RELEASE } from '../text/release.ts';
 import { readTextLossily } from '../text/text-file.ts';
 import { awsEnvironment, type Environment } from './aws-environment.ts';
 
@@ -40,6 +41,10 @@ function readCaBundle(file: string): string | undefined {
   }
 }
 
+/** How a node refuses a request that it does not know. */
+const NOT_UNDERSTOOD: readonly string[] = ['NotImplemented', 'InvalidAction', 'MalformedXML'];
+const UPGRADE_HINT = ` (this command requires a cluster whose nodes all run OpenLake ${OLDEST_RELEASE} or newer)`;
+
 /** Throws an Error for the user if the request fails; its `cause` is the AwsError, if there was a response. */
 export async function sendS3(access: S3Access, request: AwsRequest, cancel?: AbortSignal): Promise<HttpResponse> {
   const { origin } = access.endpoint;
@@ -50,7 +55,8 @@ export async function sendS3(access: S3Access, request: AwsRequest, cancel?: Abo
   } catch (error) {
     if (!(error instanceof AwsError)) throw new Error(`${origin} ${describeFailure(error)}`, { cause: error });
     const operation = request.service === undefined ? `${request.method} ${request.path}` : new URLSearchParams(request.body).get('Action');
-    throw new Error(`${operation}: ${error.code === String(error.status) ? '' : `${error.status} `}${error.message}`, { cause: error });
+    const status = error.code === String(error.status) ? '' : `${error.status} `;
+    throw new Error(`${operation}: ${status}${error.message}${NOT_UNDERSTOOD.includes(error.code) ? UPGRADE_HINT : ''}`, { cause: error });
   }
 }
 

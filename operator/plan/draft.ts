@@ -37,6 +37,7 @@ export function beginDraft(snapshot: Snapshot): Draft {
       nowMs,
       cluster,
       spec: undefined,
+      oldRelease: undefined,
       clusterId: recorded.clusterId,
       bootstrapped: isBootstrapped(recorded.bootstrapped === true, sets),
       layout: recorded.layout,

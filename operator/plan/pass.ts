@@ -23,6 +23,7 @@ import { recoverMembers } from './members/recover-members.ts';
 import { changePeerTls } from './peer-tls/change-peer-tls.ts';
 import { changePools } from './pools/change-pools.ts';
 import { replaceMembers } from './replace/replace-members.ts';
+import { checkRelease, findOldNodes } from './resource/check-release.ts';
 import { checkResource, stopWaitingForMembers } from './resource/check-resource.ts';
 import { planRestart, restartPods } from './restart/plan-restart.ts';
 import { changeS3Tls } from './s3-tls/change-s3-tls.ts';
@@ -60,7 +61,14 @@ function runCluster(draft: Draft, { hasFailed }: { readonly hasFailed: boolean }
   if (draft.snapshot.cluster.finalizers.includes(FINALIZER)) draft.actions.push({ kind: 'remove-finalizer' });
 
   const resource = checkResource(draft);
+  const oldNodes = findOldNodes(draft.snapshot, draft.status.spec);
+  draft.status.oldRelease = oldNodes?.release;
   if (resource === undefined) return;
+  const unsupported = checkRelease(draft.snapshot, resource.spec, oldNodes);
+  if (unsupported !== undefined) {
+    draft.findings.Stalled = unsupported;
+    return;
+  }
   stopWaitingForMembers(draft, resource);
   exposeStorageNetwork(draft, resource);
 

@@ -1,5 +1,6 @@
 /** Builds the complete status of a cluster from the observations and decisions of one pass. apply/status.ts writes it if it changed. */
 
+import { isTooOld } from '../../node/text/release.ts';
 import type { ClusterSpec } from '../api/cluster.ts';
 import { consolePortOf, publicUrlsOf } from '../api/console.ts';
 import type { ConditionType, Reason } from '../api/reasons.ts';
@@ -20,6 +21,8 @@ import { assessProgress, type Parts, type ProgressInput } from './progress.ts';
 
 /** `spec` is undefined while the resource is not valid. */
 export type StatusInput = ProgressInput & {
+  /** The release for whose nodes the cluster is left alone (resource/check-release.ts). */
+  readonly oldRelease: string | undefined;
   readonly clusterId: string | undefined;
   readonly layout: LayoutStatus | undefined;
   readonly sets: readonly SetHealth[];
@@ -52,8 +55,6 @@ export function buildStatus(input: StatusInput): ClusterStatus {
   const { Reconciling, Stalled, isBlocked, ...deadline } = assessProgress(input, parts);
   const conditions = { ...parts, Reconciling, Stalled };
   const previous = cluster.status;
-  const versions = [...new Set(input.members.flatMap(({ answer }) => (answer?.info === undefined ? [] : [answer.info.version])))];
-  const current = versions.length === 1 ? versions[0] : previous.version?.current;
   const healing = summarizeProgress(members);
   return {
     observedGeneration: cluster.generation,
@@ -69,7 +70,7 @@ export function buildStatus(input: StatusInput): ClusterStatus {
     ...(healing === undefined ? {} : { healing }),
     sets: unhealthy.map(({ id, state, voting, reason }) => ({ id, state, voting, reason: reason.slice(0, 512) })),
     writable: sets.length > 0 && sets.every(isWritable),
-    ...(spec === undefined ? {} : { version: { target: spec.version, ...(current === undefined ? {} : { current }) } }),
+    ...versionOf(input),
     ...(input.candidates.length === 0 ? {} : { candidates: [...input.candidates].slice(0, 50) }),
     ...linksOf(input),
     ...transfersOf(input),
@@ -84,6 +85,15 @@ export function buildStatus(input: StatusInput): ClusterStatus {
     ...endpointsOf(input),
     conditions: writeConditions(conditions, { previous: previous.conditions ?? [], generation: cluster.generation, nowMs: input.nowMs }),
   };
+}
+
+function versionOf({ cluster, spec, members, oldRelease }: StatusInput): Pick<ClusterStatus, 'version'> {
+  const reported = [...new Set(members.flatMap(({ answer }) => answer?.info?.version ?? []))];
+  const last = cluster.status.version?.current;
+  // The pods that follow a complete stop must not pass for old ones while they start.
+  const current = oldRelease ?? (reported.length === 1 ? reported[0] : isTooOld(last) ? undefined : last);
+  if (spec === undefined) return oldRelease === undefined ? {} : { version: { current: oldRelease } };
+  return { version: { target: spec.version, ...(current === undefined ? {} : { current }) } };
 }
 
 function endpointsOf({ cluster, spec, members, isS3Private, isS3Https }: StatusInput): Pick<ClusterStatus, 'endpoints'> {

@@ -5,6 +5,7 @@
  */
 import type { V1Secret } from '@kubernetes/client-node';
 import type { Problem } from '../../node/config/check.ts';
+import { isTooOld, OLDEST_RELEASE } from '../../node/text/release.ts';
 import { specAsWritten } from '../api/applied-nulls.ts';
 import { type OpenLakeCluster, SpecSchema } from '../api/cluster.ts';
 import { splitUnknown, within } from '../api/unknown-fields.ts';
@@ -26,7 +27,7 @@ export type FoundCluster = {
   readonly cluster?: OpenLakeCluster;
   /** Why it cannot be used, if so. */
   readonly finding?: Finding;
-  /** Also present while erasure sets are down. The nodes then accept no change but the revocation of a key. */
+  /** Also present while erasure sets are down, or the nodes are too old. The only change is then the revocation of a key. */
   readonly connection?: Connection | undefined;
 };
 
@@ -38,6 +39,14 @@ export function findCluster(key: string, { caches, nowMs }: Pick<PassContext, 'c
   const unmanaged = `this operator manages no OpenLakeCluster in the namespace ${home}: set spec.clusterRef.namespace in a new resource`;
   if (cluster === undefined) return { finding: no('ClusterNotFound', inside ? `there is no OpenLakeCluster ${key}` : unmanaged) };
   const connection = connect(cluster, inside?.secrets.get(configSecretName(cluster)), nowMs);
+  const release = cluster.status?.version?.current;
+  // Old nodes misread some requests, but a revocation of a key must not wait for their upgrade.
+  if (isTooOld(release))
+    return {
+      cluster,
+      connection,
+      finding: no('NodesTooOld', `OpenLakeCluster ${key} has release ${release}: expected ${OLDEST_RELEASE} or newer`),
+    };
   const ready = conditionOf(cluster.status, 'Ready');
   // A full cluster still revokes keys and deletes buckets.
   if (connection !== undefined && (ready?.status === 'True' || ready?.reason === 'SetsFull')) return { cluster, connection };
@@ -65,7 +74,7 @@ function connect({ metadata, spec, status }: OpenLakeCluster, secret: V1Secret |
 export function digestOf({ cluster, connection }: FoundCluster): string {
   const { metadata, spec, status } = cluster ?? {};
   const ready = conditionOf(status, 'Ready');
-  const settings = [spec?.allowedNamespaces, spec?.rateLimits, spec?.network.s3Port, spec?.tls];
+  const settings = [spec?.allowedNamespaces, spec?.rateLimits, spec?.network.s3Port, spec?.tls, isTooOld(status?.version?.current)];
   return hashOf([metadata?.uid, settings, ready?.status, ready?.reason, status?.endpoints, status?.config?.hash, connection?.caBundle]);
 }
 

@@ -20,7 +20,7 @@ export function sampleDocument(change: (document: { spec: Json; metadata: Json; 
     apiVersion: 'openlake.dev/v1alpha1',
     kind: 'OpenLakeCluster',
     metadata: { name: 'sample' },
-    spec: { version: '0.1.0', pools: [pool] },
+    spec: { version: '0.6.0', pools: [pool] },
   };
   const handle = { ...document, spec: document.spec as Json, metadata: document.metadata as Json, pool };
   change(handle);

@@ -5,6 +5,7 @@
  */
 import type { KubernetesObject, V1Node } from '@kubernetes/client-node';
 import { messageOf } from '../../../node/text/message-of.ts';
+import { isTooOld, OLDEST_RELEASE } from '../../../node/text/release.ts';
 import { RESTART_FIELDS } from '../../api/annotations.ts';
 import { GROUP, KIND, type OpenLakeCluster, SpecSchema, VERSION } from '../../api/cluster.ts';
 import type { PoolSpec } from '../../api/pool.ts';
@@ -30,6 +31,7 @@ import { type ClusterPlan, planCluster } from '../../plan/members/plan-cluster.t
 import { chooseRdma, resourcesByPool } from '../../plan/members/rdma.ts';
 import { averageDrives, type Preview, previewPools } from '../../plan/pools/preview.ts';
 import { isChanging } from '../../plan/pools/states.ts';
+import { describeUpgrade } from '../../plan/resource/check-release.ts';
 import type { Candidate, ObservedNode } from '../../plan/snapshot.ts';
 import { hiddenSecrets } from '../plan.ts';
 import type { Access } from './access.ts';
@@ -37,7 +39,7 @@ import { listChanges } from './changes.ts';
 
 type Description = { readonly lines: readonly string[]; readonly refused: boolean };
 
-/** Returns the exit code, which is 1 if the resource would be rejected or a change of pools refused. */
+/** Returns the exit code, which is 1 if the resource would be rejected, a change of pools refused, or the nodes are too old. */
 export async function showPlan(
   access: Access,
   options: { readonly file: string; readonly print: (text: string) => void },
@@ -61,19 +63,31 @@ async function describePlan(
   const live = await readLive(access, { namespace, name });
   const refusal = await tryApply(access, document);
   if (refusal?.final === true) return { lines: [`${title}: the API server rejects it: ${refusal.message}`], refused: true };
-  const notes = refusal === undefined ? [] : [`server-side dry run skipped: ${refusal.message}`];
+  const notes = [...(refusal === undefined ? [] : [`server-side dry run skipped: ${refusal.message}`]), ...describeVersion(asked.cluster)];
   const before = live === undefined ? undefined : validateCluster(asResource(live, { namespace, name }));
   if (live === undefined || before?.kind !== 'ok') {
     return { lines: [`${title} is new`, ...notes, ...describeNew(asked.cluster, await readNodes(access, { namespace }))], refused: false };
   }
   const changes = listChanges(before.cluster.spec, asked.cluster.spec);
   const { status = { observedGeneration: -1 } } = live;
+  const release = status.version?.current;
+  if (isTooOld(release)) {
+    const advice = `it would not be applied (UpgradeRequired): the cluster has release ${release}; ${describeUpgrade({ namespace, name })}`;
+    const heading = changes.length === 0 ? `${title}: nothing changes` : `${title} changes:`;
+    return { lines: [heading, ...changes.map((change) => `  ${change}`), ...notes, advice], refused: true };
+  }
   const pools = await describePools(access, { cluster: asked.cluster, live });
   const speed = describeSpeed(asked.cluster, status, await readNodes(access, { namespace }));
   if (changes.length === 0) return { lines: [`${title}: nothing changes`, ...notes, ...pools.lines, ...speed], refused: pools.isRefused };
   const effects = describeEffects({ before: before.cluster, after: asked.cluster, status });
   const lines = [`${title} changes:`, ...changes.map((change) => `  ${change}`), ...notes, ...effects, ...pools.lines, ...speed];
   return { lines, refused: pools.isRefused };
+}
+
+function describeVersion({ spec }: OpenLakeCluster): readonly string[] {
+  return isTooOld(spec.version)
+    ? [`warning: spec.version is ${spec.version}: the operator manages only nodes of ${OLDEST_RELEASE} or newer`]
+    : [];
 }
 
 function describeSpeed(

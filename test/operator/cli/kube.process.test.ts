@@ -78,6 +78,15 @@ test('plan shows the nodes and fault tolerance of a new cluster, and what would 
   assert.deepEqual([refused.code, /the API server rejects it: .*422 Invalid/.test(refused.output)], [1, true], refused.output);
 });
 
+test('plan says how to upgrade a cluster whose nodes are too old, also before the operator does', async () => {
+  await using kube = await startFakeKube();
+  createResource(kube, { version: '0.5.0' });
+  kube.store.put(place, { ...kube.store.get(place), status: { observedGeneration: 1, version: { current: '0.5.0' } } });
+  const { code, output } = await on(kube)('plan', '--file', resourceFile());
+  assert.equal(code, 1);
+  assert.match(output, /spec\.version: .*\nit would not be applied \(UpgradeRequired\): .*release 0\.5\.0.*delete daemonset/);
+});
+
 test('plan of a change names the fields and the pods that it restarts', async () => {
   await using kube = await startFakeKube();
   createResource(kube);

@@ -24,6 +24,7 @@ secret_key = "secret-secret-secret"
 async function run(from: {
   readonly s3Port: number;
   readonly clusterName?: string;
+  readonly release?: string;
   readonly metadata?: object;
   readonly status?: BucketStatus;
   readonly nowMs?: number;
@@ -41,7 +42,11 @@ async function run(from: {
   const cluster = {
     metadata: { name: 'trial', namespace: 'ml', uid: 'c' },
     spec: { region: 'us-east-1', network: { s3Port: from.s3Port } },
-    status: { members: [{ address: '127.0.0.1', state: 'Serving' }], conditions: [{ type: 'Ready', status: 'True', message: '' }] },
+    status: {
+      version: { current: from.release },
+      members: [{ address: '127.0.0.1', state: 'Serving' }],
+      conditions: [{ type: 'Ready', status: 'True', message: '' }],
+    },
   };
   const secret = { metadata: { ownerReferences: [{ uid: 'c' }] }, data: { '_cluster.toml': Buffer.from(CONFIG).toString('base64') } };
   const inside = {
@@ -69,7 +74,7 @@ const readyOf = (written: readonly unknown[]): readonly string[] =>
 describe('a pass over a bucket', () => {
   let server: http.Server;
   let port = 0;
-  /** As a node of the first release answers what it does not know. */
+  /** As a node answers what it does not know. */
   const answer = '<Error><Code>NotImplemented</Code><Message>A header or query you provided is not implemented.</Message></Error>';
 
   before(async () => {
@@ -81,6 +86,11 @@ describe('a pass over a bucket', () => {
   test('reports that older nodes lack a required feature', async () => {
     const [reason = ''] = readyOf(await run({ s3Port: port, clusterName: 'trial' }));
     assert.match(reason, /^NodesTooOld: .*NotImplemented/);
+  });
+
+  test('sends no change to nodes that are too old', async () => {
+    const reasons = readyOf(await run({ s3Port: port, clusterName: 'trial', release: '0.5.0' }));
+    assert.deepEqual(reasons, ['NodesTooOld: OpenLakeCluster ml/trial has release 0.5.0: expected 0.6.0 or newer']);
   });
 
   test('reports that no node responds', async () => {
