@@ -399,7 +399,7 @@ spec:
                         minLength: 1
                         maxLength: 255
                       maxItems: 32
-                      description: "Suffixes of keys that are uploaded after earlier writes in their folder. `[]`: none. Defaults to `.metadata`, `_SUCCESS`, `.index.json` and `/config.json`; a link of release 0.3.0 keeps the first two."
+                      description: "Suffixes of keys that are uploaded after earlier writes in their folder. `[]`: none. Defaults to `.metadata`, `_SUCCESS`, `.index.json` and `/config.json`; an existing link with only the first two keeps them."
                     pins:
                       type: array
                       items:
@@ -413,7 +413,7 @@ spec:
                       enum:
                         - Uploads
                         - All
-                      description: "Which local copies are defended against losses at the remote: `Uploads`, or `All`, including fetched ones. `All` follows no loss or expiration without `openlake remote sync --force`. If omitted, the link keeps its value: `Uploads` for a new link, `All` for a `WriteBack` link of release 0.4.0 or older. Not for `Backup`."
+                      description: "Which local copies are defended against losses at the remote: `Uploads`, or `All`, including fetched ones. `All` follows no loss or expiration without `openlake remote sync --force`. If omitted, the link keeps its value: `Uploads` for a new link, `All` for a `WriteBack` link that was stored without one. Not for `Backup`."
                     eviction:
                       type: string
                       enum:

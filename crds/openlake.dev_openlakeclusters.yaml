@@ -287,7 +287,7 @@ spec:
                               pattern: ^([A-Za-z0-9][-._A-Za-z0-9]{0,62}|/dev(/[A-Za-z0-9][-._:+A-Za-z0-9]*)+)$
                               maxLength: 256
                             maxItems: 8
-                            description: "Blank drives that replace a failed drive of their node: names under `directories.parent`, or device paths. Requires 0.2.0 on all nodes. Keep an entry once a spare has been used."
+                            description: "Blank drives that replace a failed drive of their node: names under `directories.parent`, or device paths. Keep an entry once a spare has been used."
                           adoptBlank:
                             type: boolean
                             default: true
@@ -580,7 +580,7 @@ spec:
                         - "Off"
                         - Always
                       default: Auto
-                      description: "Whether large messages between nodes use RDMA, which mTLS encrypts. `Auto`: if nodes have an RDMA device. `Always`: also without one, and unencrypted with nodes of 0.4.0 or older. `Off`: never."
+                      description: "Whether large messages between nodes use RDMA, which mTLS encrypts. `Auto`: if nodes have an RDMA device. `Always`: also without one. `Off`: never."
                     rdmaClientNetwork:
                       type: array
                       items:
@@ -1011,12 +1011,12 @@ spec:
                           pattern: ^[!-~]+( [!-~]+)*$
                           maxLength: 2048
                         maxProperties: 16
-                        description: Extra request headers, whose names begin with `x-`. Those that describe a new object, such as `x-amz-storage-class`, are sent only with PutObject and CreateMultipartUpload. Headers of signatures, checksums, copies, user metadata and SSE-C make the remote unusable. Set it only after an upgrade from 0.4.0 is complete, because older nodes then ignore all remotes.
+                        description: Extra request headers, whose names begin with `x-`. Those that describe a new object, such as `x-amz-storage-class`, are sent only with PutObject and CreateMultipartUpload. Headers of signatures, checksums, copies, user metadata and SSE-C make the remote unusable.
                       maxParts:
                         type: integer
                         minimum: 1
                         maximum: 10000
-                        description: Maximum number of parts of a multipart upload. Defaults to 10000. Set it only after an upgrade from 0.4.0 is complete, because older nodes then ignore all remotes.
+                        description: Maximum number of parts of a multipart upload. Defaults to 10000.
                       etags:
                         type: string
                         enum:
@@ -2324,7 +2324,7 @@ spec:
                       description: Length of the period, which ends at `lastUpdateTime`.
                     missingNodes:
                       type: integer
-                      description: Members that are not counted, because they did not respond or run 0.4.0 or older.
+                      description: Members that are not counted, because they did not respond.
                     flows:
                       type: array
                       items:
@@ -2587,7 +2587,7 @@ spec:
                     current:
                       type: string
                       maxLength: 48
-                  description: "`target` is `spec.version`. `current` is the last release that all responding nodes reported."
+                  description: "`target` is `spec.version`. `current` is the last release that all responding nodes reported, or one that is too old for the operator."
                 endpoints:
                   type: object
                   properties:

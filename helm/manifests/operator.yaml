@@ -459,7 +459,7 @@ spec:
                         minLength: 1
                         maxLength: 255
                       maxItems: 32
-                      description: "Suffixes of keys that are uploaded after earlier writes in their folder. `[]`: none. Defaults to `.metadata`, `_SUCCESS`, `.index.json` and `/config.json`; a link of release 0.3.0 keeps the first two."
+                      description: "Suffixes of keys that are uploaded after earlier writes in their folder. `[]`: none. Defaults to `.metadata`, `_SUCCESS`, `.index.json` and `/config.json`; an existing link with only the first two keeps them."
                     pins:
                       type: array
                       items:
@@ -473,7 +473,7 @@ spec:
                       enum:
                         - Uploads
                         - All
-                      description: "Which local copies are defended against losses at the remote: `Uploads`, or `All`, including fetched ones. `All` follows no loss or expiration without `openlake remote sync --force`. If omitted, the link keeps its value: `Uploads` for a new link, `All` for a `WriteBack` link of release 0.4.0 or older. Not for `Backup`."
+                      description: "Which local copies are defended against losses at the remote: `Uploads`, or `All`, including fetched ones. `All` follows no loss or expiration without `openlake remote sync --force`. If omitted, the link keeps its value: `Uploads` for a new link, `All` for a `WriteBack` link that was stored without one. Not for `Backup`."
                     eviction:
                       type: string
                       enum:
@@ -1031,7 +1031,7 @@ spec:
                               pattern: ^([A-Za-z0-9][-._A-Za-z0-9]{0,62}|/dev(/[A-Za-z0-9][-._:+A-Za-z0-9]*)+)$
                               maxLength: 256
                             maxItems: 8
-                            description: "Blank drives that replace a failed drive of their node: names under `directories.parent`, or device paths. Requires 0.2.0 on all nodes. Keep an entry once a spare has been used."
+                            description: "Blank drives that replace a failed drive of their node: names under `directories.parent`, or device paths. Keep an entry once a spare has been used."
                           adoptBlank:
                             type: boolean
                             default: true
@@ -1324,7 +1324,7 @@ spec:
                         - "Off"
                         - Always
                       default: Auto
-                      description: "Whether large messages between nodes use RDMA, which mTLS encrypts. `Auto`: if nodes have an RDMA device. `Always`: also without one, and unencrypted with nodes of 0.4.0 or older. `Off`: never."
+                      description: "Whether large messages between nodes use RDMA, which mTLS encrypts. `Auto`: if nodes have an RDMA device. `Always`: also without one. `Off`: never."
                     rdmaClientNetwork:
                       type: array
                       items:
@@ -1755,12 +1755,12 @@ spec:
                           pattern: ^[!-~]+( [!-~]+)*$
                           maxLength: 2048
                         maxProperties: 16
-                        description: Extra request headers, whose names begin with `x-`. Those that describe a new object, such as `x-amz-storage-class`, are sent only with PutObject and CreateMultipartUpload. Headers of signatures, checksums, copies, user metadata and SSE-C make the remote unusable. Set it only after an upgrade from 0.4.0 is complete, because older nodes then ignore all remotes.
+                        description: Extra request headers, whose names begin with `x-`. Those that describe a new object, such as `x-amz-storage-class`, are sent only with PutObject and CreateMultipartUpload. Headers of signatures, checksums, copies, user metadata and SSE-C make the remote unusable.
                       maxParts:
                         type: integer
                         minimum: 1
                         maximum: 10000
-                        description: Maximum number of parts of a multipart upload. Defaults to 10000. Set it only after an upgrade from 0.4.0 is complete, because older nodes then ignore all remotes.
+                        description: Maximum number of parts of a multipart upload. Defaults to 10000.
                       etags:
                         type: string
                         enum:
@@ -3068,7 +3068,7 @@ spec:
                       description: Length of the period, which ends at `lastUpdateTime`.
                     missingNodes:
                       type: integer
-                      description: Members that are not counted, because they did not respond or run 0.4.0 or older.
+                      description: Members that are not counted, because they did not respond.
                     flows:
                       type: array
                       items:
@@ -3331,7 +3331,7 @@ spec:
                     current:
                       type: string
                       maxLength: 48
-                  description: "`target` is `spec.version`. `current` is the last release that all responding nodes reported."
+                  description: "`target` is `spec.version`. `current` is the last release that all responding nodes reported, or one that is too old for the operator."
                 endpoints:
                   type: object
                   properties:

@@ -30,8 +30,6 @@ type AdminCall = {
   readonly body?: string;
   /** The key of the proof. Default: this node's admin token. */
   readonly token?: string;
-  /** Sends the token itself: see old-hosts.ts. */
-  readonly sendsToken?: boolean;
   /** Keep connections open between calls. */
   readonly agents?: Readonly<Record<'http' | 'https', Agent>>;
 } & ({ readonly timeoutMs: number } | { readonly signal: AbortSignal });
@@ -52,7 +50,7 @@ type Attempt = NodeReply & { readonly speaksNoTls?: boolean };
 
 async function ask(call: AdminCall & { token: string }, scheme: 'http' | 'https'): Promise<Attempt> {
   const { member, route, body: sent, token, agents } = call;
-  const proof = call.sendsToken === true ? token : proofFor({ token, route, body: sent, node: member.id, nowMs: wallMs() });
+  const proof = proofFor({ token, route, body: sent, node: member.id, nowMs: wallMs() });
   const headers = { authorization: `Bearer ${proof}`, 'user-agent': 'openlake' };
   const request = { headers, rejectUnauthorized: false, signal: 'signal' in call ? call.signal : deadlineAfter(call.timeoutMs) };
   try {

@@ -26,7 +26,7 @@ export async function askSets({ nodes, layout }: Pick<NodeConfig, 'nodes'> & { r
   const writtenOff = writtenOffSets(layout.writeOffs);
   const placed = layout.sets.filter(({ id }) => !writtenOff.includes(id));
   const hints = views.reduce((sum, { view }) => sum + (view?.hintsHeld ?? 0), 0);
-  // A member that rejects the proof is running, as one of 0.2.0 during an upgrade is. Its sets must not count as lost.
+  // A member that rejects the proof is running, perhaps with a wrong clock. Its sets must not count as lost.
   const rejecting = new Set(views.filter(({ status }) => status === 401).map(({ nodeId }) => nodeId));
   const corrected = (slot: SlotFacts): SlotFacts => (rejecting.has(slot.node) ? { ...slot, condition: 'Unreported' } : slot);
   const slow = mergeSlowMembers(views.map(({ view }) => view));

@@ -21,7 +21,7 @@ type Subject = {
 
 export function proofFor({ token, route, body, node, nowMs }: Subject): string {
   const request = body === undefined ? `GET ${route}` : `POST ${route} ${body}`;
-  // 0.2.0 sends and expects this text for reports. Their query only selects the traffic that the caller lacks.
+  // The query of a report only selects the traffic that the caller lacks.
   const purpose = route.split('?')[0] === REPORT_ROUTE ? 'openlake-report' : `openlake-admin ${request}`;
   return `${nowMs}.${createHmac('sha256', token).update(`${purpose} ${node} ${nowMs}`).digest('hex')}`;
 }

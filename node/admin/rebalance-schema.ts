@@ -42,7 +42,7 @@ export const RebalanceView = Type.Object({
   placementEpoch: Type.Integer(),
   /** 0 until the node has joined. */
   clusterVersion: Type.Integer(),
-  /** The node accepts `sets.write_quorum`. Earlier releases omit it. */
+  /** Always true. Without it, the operator and the hosts of 0.6.0 add no pool with a minimal write quorum. */
   supportsWriteQuorum: Type.Optional(Type.Boolean()),
   paused: Type.Boolean(),
   /** The sets that this node leads. */
@@ -53,11 +53,11 @@ export const RebalanceView = Type.Object({
       setId: Type.Integer(),
       slot: Type.Integer(),
       serving: Type.Boolean(),
-      fullyRedundant: Type.Optional(Type.Boolean()),
+      fullyRedundant: Type.Boolean(),
       capacityBytes: Type.Number(),
       usedBytes: Type.Number(),
-      liveBytes: Type.Optional(Type.Number()),
-      recordBytes: Type.Optional(Type.Number()),
+      liveBytes: Type.Number(),
+      recordBytes: Type.Number(),
     }),
   ),
 });

@@ -81,8 +81,7 @@ function rebalanceSamples(progress: EngineStatus['rebalance'][number]): Sample[]
 
 type Network = Pick<NodeConfig, 'network'>;
 
-/** The benchmarks also load the data plane of an older release, which has no such counters. */
-export function transfersOf({ transfers = [] }: Partial<EngineStatus>, { network }: Network): EngineStatus['transfers'] {
+export function transfersOf({ transfers }: Pick<EngineStatus, 'transfers'>, { network }: Network): EngineStatus['transfers'] {
   // The data plane is not told why it has no device, and only a missing one may alert.
   const isOff = network?.rdma === 'off' || network?.rdma_links === 'off';
   return transfers.map((count) => (isOff && count.reason === 'no_device' ? { ...count, reason: 'links_off' } : count));

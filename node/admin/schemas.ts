@@ -1,7 +1,7 @@
 /**
  * The responses of the admin API: the operator's types, and the schemas of the OpenAPI document.
  *
- * A renamed field is sent under both names. The new one is optional, because the operator also reads older nodes.
+ * An alias is sent beside its field for as long as a supported release reads it, or its manual shows it.
  */
 import { Type } from 'typebox';
 import { HostRecordSchema } from '../config/host/record.ts';
@@ -92,12 +92,12 @@ export const DriveHealView = Type.Object(
     index: Type.Integer(),
     setId: Type.Integer(),
     slot: Type.Integer(),
-    redundancy: Type.Optional(Redundancy),
+    redundancy: Redundancy,
     state: HealState,
     /** What healing waits for, if anything. */
     reason: Type.String(),
     /** Objects with too few intact shards, as bucket/key. They do not block healing; delete them or upload them again. */
-    unrecoverable: Type.Optional(Type.Array(Type.String())),
+    unrecoverable: Type.Array(Type.String()),
     irreparable: Type.Array(Type.String(), aliasOf('unrecoverable')),
     /** Shards and bytes written by healing since the process started, and failed attempts, which are retried. */
     objectsTotal: Type.Number(),
@@ -137,7 +137,7 @@ export const DriveHealView = Type.Object(
 export const HealView = Type.Object(
   {
     /** No drive of this node needs healing. */
-    fullyRedundant: Type.Optional(Type.Boolean()),
+    fullyRedundant: Type.Boolean(),
     whole: Type.Boolean(aliasOf('fullyRedundant')),
     drives: Type.Array(DriveHealView),
     /** Keys whose writes the drives of other nodes missed, according to this node. */
@@ -196,12 +196,11 @@ export const LinkView = Type.Object({
   pendingObjects: Type.Number(),
   pendingDeletes: Type.Number(),
   pendingBytes: Type.Number(),
-  /** Older nodes omit the following. */
-  stuckCount: Type.Optional(Type.Number()),
-  differenceCount: Type.Optional(Type.Number()),
-  unreadableCount: Type.Optional(Type.Number()),
+  stuckCount: Type.Number(),
+  differenceCount: Type.Number(),
+  unreadableCount: Type.Number(),
   /** The end of the last complete verification; 0 if there is none. */
-  verifiedMs: Type.Optional(Type.Number()),
+  verifiedMs: Type.Number(),
   /** That time, or when the link was made. Absent for a link that does not upload, and so does not verify automatically. */
   unverifiedSinceMs: Type.Optional(Type.Number()),
 });
@@ -224,7 +223,7 @@ export const InfoView = Type.Object(
     node: Type.Object({ id: Type.Integer(), name: Type.String() }, closed),
     version: Type.String(),
     engine: Type.Object({ kind: Type.String(), reason: Type.String() }, closed),
-    /** Absent on 0.1.0 nodes. */
+    /** Optional, because the operator also shows the status of nodes that are too old for it. */
     rdma: Type.Optional(RdmaView),
     network: Type.Optional(NetworkView),
     cores: Type.Integer(),
@@ -232,7 +231,7 @@ export const InfoView = Type.Object(
     recommendedMemoryBytes: Type.Optional(Type.Integer()),
     /** The budget that its drives, cores, erasure sets, NICs and peers call for. Present only if `io.memory_bytes` is too small. */
     memoryShortage: Type.Optional(MemoryNeedView),
-    /** Of the last 15 minutes. Absent up to 0.4.0. */
+    /** Of the last 15 minutes. */
     transfers: Type.Optional(Type.Array(TransferView)),
     uptimeSeconds: Type.Number(),
     ready: Type.Boolean(),
@@ -274,8 +273,8 @@ export const BucketView = Type.Object(
     /** Current versions and their logical size. */
     objects: Type.Number(),
     bytes: Type.Number(),
-    noncurrentVersions: Type.Optional(Type.Number()),
-    noncurrentVersionBytes: Type.Optional(Type.Number()),
+    noncurrentVersions: Type.Number(),
+    noncurrentVersionBytes: Type.Number(),
     olderVersions: Type.Number(aliasOf('noncurrentVersions')),
     olderVersionBytes: Type.Number(aliasOf('noncurrentVersionBytes')),
     /** Parts of incomplete multipart uploads, and parts awaiting removal. */
@@ -310,9 +309,9 @@ export const ConfigView = Type.Object(
     restartKeys: Type.Array(Type.String()),
     /** Why the latest file was rejected; empty if it was applied. */
     refusal: Type.String(),
-    /** Keys added after 0.1.0 (node/config/later-keys.ts): hash of their file, and those that this node does not know. */
+    /** The later keys (node/config/later-keys.ts): hash of their file, and those that this node does not know. */
     later: Type.Optional(Type.Object({ hash: Type.String(), ignored: Type.Array(Type.String()) }, closed)),
-    /** IDs of the applied master keys; the first one encrypts. Absent on nodes without support for encryption. */
+    /** IDs of the applied master keys; the first one encrypts. */
     masterKeys: Type.Optional(Type.Array(Type.String())),
   },
   closed,
@@ -338,12 +337,12 @@ export const HostView = Type.Object({
 /** GET /v1/survey: what the drives store, while the node's layout is provisional. The first survey is of most of its drives. */
 export const SurveyView = Type.Object({ surveys: Type.Array(SurveySchema) });
 
-/** GET /v1/remains: what the remaining drives of a set know of. `next`: the `after` of the next page. 0.2.0 omits the optional fields. */
+/** GET /v1/remains: what the remaining drives of a set know of. `next`: the `after` of the next page. */
 export const RemainsView = Type.Object(
   {
     objects: Type.Array(Type.Object({ key: Type.String(), size: Type.Number(), versionId: Type.Optional(Type.String()) }, closed)),
-    deleteMarkers: Type.Optional(Type.Array(Type.Object({ key: Type.String(), versionId: Type.String() }, closed))),
-    uploads: Type.Optional(Type.Array(Type.Object({ key: Type.String(), uploadId: Type.String() }, closed))),
+    deleteMarkers: Type.Array(Type.Object({ key: Type.String(), versionId: Type.String() }, closed)),
+    uploads: Type.Array(Type.Object({ key: Type.String(), uploadId: Type.String() }, closed)),
     next: Type.Union([Type.String(), Type.Null()]),
   },
   closed,

@@ -10,7 +10,6 @@ import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox';
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
 import { wallMs } from '../engine/clock.ts';
 import type { NodeState } from './node-state.ts';
-import { noteTokenRequest } from './old-hosts.ts';
 import { isProven } from './proof.ts';
 import { addHealthRoutes, type TypedServer } from './routes/health.ts';
 import { addViewRoutes } from './routes/views.ts';
@@ -68,7 +67,7 @@ export function authentication(state: NodeState): (request: FastifyRequest, repl
     }
     const { secrets, node } = state.config();
     const given = /^Bearer (.+)$/i.exec(headers.authorization ?? '')?.[1] ?? '';
-    if (isToken(given, secrets.admin_token)) return noteTokenRequest(url, headers['user-agent']);
+    if (isToken(given, secrets.admin_token)) return;
     const subject = { token: secrets.admin_token, route: url, node: node.id, nowMs: wallMs() };
     if (method === 'GET' && isProven(given, subject)) return;
     if (method === 'POST' && typeof body === 'string' && isProven(given, { ...subject, body })) return;

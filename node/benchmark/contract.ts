@@ -15,9 +15,9 @@ import { Type } from 'typebox';
 import type { SlowMember } from '../text/slow-member.ts';
 
 export const BENCH_ROUTE = '/bench';
-/** Both sides must have the same. So an addition is an optional field instead, or one of `ADDED_WORKLOADS`. */
+/** Both sides must have the same. So an addition is an optional field instead. */
 export const PROTOCOL = 1;
-/** Nodes of 0.3.0 refuse the steps of these. */
+/** The command of 0.6.0 skips these unless every node lists them. */
 export const ADDED_WORKLOADS: readonly string[] = ['shared', 'list'];
 /** A node that has heard nothing of a run for this long stops its load and cleans up. */
 export const LEASE_MS = 15_000;
@@ -163,7 +163,7 @@ export type DriveUsage = {
 
 export type CoreUsage = {
   readonly cpuSeconds: number;
-  /** For how long its thread was runnable without a CPU. Absent on nodes before 0.6.0. */
+  /** For how long its thread was runnable without a CPU. */
   readonly cpuWaitSeconds?: number;
   /** The indexes of the drives that it owns. */
   readonly drives: readonly number[];
@@ -179,7 +179,7 @@ export type ThreadUsage = {
 /** What a storage node and its machine used in the measured time. */
 export type Usage = {
   readonly cpuSeconds: number;
-  /** Absent on nodes of 0.3.0, and on other systems than Linux. */
+  /** Absent on other systems than Linux. */
   readonly threads?: ThreadUsage;
   /** Of all the machine's CPUs. */
   readonly machineBusyShare: number;
@@ -190,7 +190,7 @@ export type Usage = {
   readonly drives: readonly DriveUsage[];
   /** The mean round trip of its requests to each peer. */
   readonly peers: readonly { readonly id: number; readonly roundTripUs: number }[];
-  /** Those that requests avoided at the end. Absent on nodes before 0.6.0. */
+  /** Those that requests avoided at the end. */
   readonly slowMembers?: readonly SlowMember[];
 };
 

@@ -2,6 +2,7 @@
 import { count } from '../text/count.ts';
 import { firstFew } from '../text/first-few.ts';
 import { isObject, parseJson } from '../text/json.ts';
+import { isTooOld, OLDEST_RELEASE } from '../text/release.ts';
 import { BENCH_ROUTE, PROTOCOL, type Profile, type Replies, type Requests } from './contract.ts';
 import { BenchmarkError } from './plan.ts';
 
@@ -62,11 +63,7 @@ type Found = Member | Absent | { readonly incompatible: string };
 async function find(channel: Channel, clock: Clock): Promise<Found> {
   const ask = (route: string): Promise<Reply> => channel.send({ route, timeoutMs: PROFILE_TIMEOUT_MS });
   const first = await ask(BENCH_ROUTE);
-  if (first.status === 404) {
-    // Of the routes that tell the version, only this one accepts a proof in 0.2.0.
-    const info = parseJson((await ask('/report')).text);
-    return { incompatible: `${channel.label} (${isObject(info) && typeof info['version'] === 'string' ? info['version'] : 'older'})` };
-  }
+  if (first.status === 404) return { incompatible: `${channel.label} (before ${OLDEST_RELEASE})` };
   // The first request has opened the connection. The fastest of the next ones shows the round trip, and bounds the error of the clock.
   let [reply, sentMs, roundTripMs] = [first, 0, Infinity];
   for (let probe = 0; probe < PROBES && reply.status === 200; probe += 1) {
@@ -77,7 +74,7 @@ async function find(channel: Channel, clock: Clock): Promise<Found> {
   }
   const profile = reply.status === 200 ? (parseJson(reply.text) as Profile | undefined) : undefined;
   if (profile === undefined) return { name: channel.label, reason: problemOf(reply) };
-  if (profile.protocol !== PROTOCOL) return { incompatible: `${channel.label} (${profile.version})` };
+  if (profile.protocol !== PROTOCOL || isTooOld(profile.version)) return { incompatible: `${channel.label} (${profile.version})` };
   // Synchronized clocks agree better than a round trip can show.
   const aheadMs = profile.wallMs - (sentMs + roundTripMs / 2);
   const clockOffsetMs = Math.abs(aheadMs) <= roundTripMs / 2 ? 0 : aheadMs;

@@ -1,8 +1,7 @@
 /** Fits a benchmark to a cluster: how much data its drives can take, and how much load the memory of its nodes allows. Pure. */
 
-import { firstFew } from '../text/first-few.ts';
 import { formatSize } from '../text/size.ts';
-import { ADDED_WORKLOADS, LARGE_BYTES, type Profile, SMALL_BYTES, type Transport } from './contract.ts';
+import { LARGE_BYTES, type Profile, SMALL_BYTES, type Transport } from './contract.ts';
 import { type BenchmarkOptions, isLarge, type Workload } from './options.ts';
 
 const MIB = 2 ** 20;
@@ -106,20 +105,12 @@ function planData(
 
 /** A row needs the load of every node: that of only some would pass for the cluster's limit. */
 function planRows(options: BenchmarkOptions, profiles: readonly Profile[]): Pick<Plan, 'workloads' | 'transports' | 'skipped'> {
-  const lacking = (workload: Workload): string[] =>
-    profiles
-      .filter((node) => ADDED_WORKLOADS.includes(workload) && node.addedWorkloads?.includes(workload) !== true)
-      .map(({ name }) => name);
-  const workloads = options.workloads.filter((workload) => lacking(workload).length === 0);
+  const { workloads } = options;
   const withoutRdma = profiles.find((node) => node.withoutRdma !== undefined);
   const transports = options.transports.filter((transport) => transport !== 'verbs' || withoutRdma === undefined);
   const skipped: Skipped[] = [];
-  if (transports.length < options.transports.length && options.workloads.some(isLarge))
+  if (transports.length < options.transports.length && workloads.some(isLarge))
     skipped.push({ transport: 'verbs', reason: `${withoutRdma?.name}: ${withoutRdma?.withoutRdma}` });
-  for (const workload of options.workloads.filter((asked) => !workloads.includes(asked))) {
-    const reason = `an earlier release cannot generate this load: upgrade ${firstFew(lacking(workload))}`;
-    for (const transport of isLarge(workload) ? transports : (['http'] as const)) skipped.push({ workload, transport, reason });
-  }
   return { workloads, transports, skipped };
 }
 

@@ -227,15 +227,8 @@ async function changeQuota(access: S3Access, name: string, change: Invocation['q
   await write(access, name, { query: 'quota', body: limits === '' ? '' : `<QuotaConfiguration>${limits}</QuotaConfiguration>` });
 }
 
-async function release(access: S3Access, name: string): Promise<void> {
-  await send(access, releaseRequest(name)).catch((error: unknown) => {
-    // Older nodes refuse no change.
-    if (errorResponseOf(error)?.code !== 'MalformedXML') throw error;
-  });
-}
-
 async function run({ access, name, quota, rateLimit, cache, etag, namespace, releases, json }: Invocation): Promise<string> {
-  if (name !== undefined && releases) await release(access, name);
+  if (name !== undefined && releases) await send(access, releaseRequest(name));
   if (name !== undefined && cache !== undefined)
     await changeCache(access, { name, head: await send(access, { method: 'HEAD', path: `/${name}` }) }, cache);
   if (name !== undefined && Object.keys(quota).length > 0) await changeQuota(access, name, quota);

@@ -2,7 +2,7 @@
 import type { AwsRequest } from '../client/aws-client.ts';
 import * as client from '../client/rate-limits.ts';
 import { byteRateOption, isNone, requestRateOption } from '../text/option-values.ts';
-import { effectiveLimit, isLimited, NO_RATE_LIMIT_SUPPORT, type RateLimit, type RateLimits } from '../text/rate-limit.ts';
+import { effectiveLimit, isLimited, type RateLimit, type RateLimits } from '../text/rate-limit.ts';
 import { FLAG } from './endpoint-command.ts';
 import type { IamClient } from './iam-client.ts';
 import { errorResponseOf, type S3Access, sendS3 } from './s3-request.ts';
@@ -43,10 +43,6 @@ async function completed(change: RateLimit, read: () => Promise<RateLimit | unde
   return Object.keys(change).length > 1 ? change : { ...(await read()), ...change };
 }
 
-function explainOlderNodes(error: unknown): never {
-  throw client.lacksRateLimits(errorResponseOf(error)) ? new Error(NO_RATE_LIMIT_SUPPORT, { cause: errorResponseOf(error) }) : error;
-}
-
 export async function readBucketLimit(access: S3Access, name: string): Promise<RateLimit> {
   try {
     return client.bucketLimitIn((await sendS3(access, client.readBucketLimitRequest(name))).body);
@@ -58,25 +54,25 @@ export async function readBucketLimit(access: S3Access, name: string): Promise<R
 
 export async function changeBucketLimit(access: S3Access, name: string, change: RateLimit): Promise<void> {
   const request: AwsRequest = client.writeBucketLimitRequest(name, await completed(change, () => readBucketLimit(access, name)));
-  await sendS3(access, request).catch(explainOlderNodes);
+  await sendS3(access, request);
 }
 
 async function requestLimits(iam: IamClient, { kind, name }: client.Principal): Promise<RateLimits> {
   return client.principalLimitsIn(await iam.call(`Get${kind}RateLimit`, { [`${kind}Name`]: name }));
 }
 
-/** Empty if the caller lacks the permission, or the node is too old: the rest of a user or role is shown without them. */
+/** Empty if the caller lacks the permission: the rest of a user or role is shown without them. */
 export async function readPrincipalLimits(iam: IamClient, principal: client.Principal): Promise<RateLimits> {
   return await requestLimits(iam, principal).catch((error: unknown) => {
-    if (!['AccessDenied', 'InvalidAction'].includes(errorResponseOf(error)?.code ?? '')) throw error;
+    if (errorResponseOf(error)?.code !== 'AccessDenied') throw error;
     return {};
   });
 }
 
 /** Changes the administrator's limit. Those of resources stay. */
 export async function changePrincipalLimit(iam: IamClient, principal: client.Principal, change: RateLimit): Promise<void> {
-  const limit = await completed(change, async () => (await requestLimits(iam, principal).catch(explainOlderNodes)).Administrator);
-  await iam.call(...client.writePrincipalLimitCall(principal, 'Administrator', limit)).catch(explainOlderNodes);
+  const limit = await completed(change, async () => (await requestLimits(iam, principal)).Administrator);
+  await iam.call(...client.writePrincipalLimitCall(principal, 'Administrator', limit));
 }
 
 /** The fields of a user or role in JSON output: the enforced limit, and that of each source. None without a limit. */

@@ -25,12 +25,12 @@ function keyRows(title: string, total: number, keys: readonly KeyFault[]): strin
   return total === 0 ? [] : [[title, count(total, 'key')], ...rows];
 }
 
-/** Nodes of 0.4.0 have none of these options. */
+/** A Backup has none of these options. */
 function copyRows({ guardsFetched, keepsCached, provesByDownload }: Link, { guardInherited }: RemoteStatus): string[][] {
   if (guardsFetched === undefined) return [];
   return [
     ['Guard:', guardsFetched ? 'All' : 'Uploads'],
-    ...(guardInherited ? [['', 'from release 0.4.0 or older: imports follow a few losses, until you set --guard All']] : []),
+    ...(guardInherited ? [['', 'inherited from an earlier release: imports follow a few losses, until you set --guard All']] : []),
     ['Eviction:', keepsCached ? 'KeepCached' : 'LeastRecentlyUsed'],
     ['Proof:', provesByDownload ? 'Download' : 'Checksum'],
   ];

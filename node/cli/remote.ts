@@ -49,10 +49,7 @@ async function status({ access, bucket, json }: Invocation, send = sessionOf(acc
   return json ? JSON.stringify({ buckets: all.flat() }) : describeLinks(all.flat());
 }
 
-/**
- * PutBucketRemote replaces all options, so those that are not given are kept, if they apply to the new mode. The node keeps the guard, so a
- * request without it also suits the older nodes of a cluster.
- */
+/** PutBucketRemote replaces all options but the guard, so those that are not given are kept, if they apply to the new mode. */
 function changeLink(current: Link | undefined, given: LinkOptions): Link {
   const fitting = current === undefined ? {} : optionsOf({ ...current, mode: readMode(given.mode ?? current.mode) });
   const kept = Object.entries(current === undefined ? {} : optionsOf(current)).filter(([option]) => option in fitting);
@@ -158,14 +155,6 @@ async function warnOfUnguardedCopies({ access }: Invocation, bucket: string): Pr
   if (note !== undefined) console.error(note);
 }
 
-/** What the error code means if an older node sent it. */
-function unsupportedPart({ command, isForced }: Invocation, code: string | undefined): string | undefined {
-  if (code === 'MalformedXML' && command === 'link') return '--guard, --eviction, --proof and --remote-expiration';
-  if (code !== 'NotImplemented') return undefined;
-  if (isForced) return `${command} --force`;
-  return command === 'verify' ? command : undefined;
-}
-
 async function run(invocation: Invocation): Promise<string> {
   const { command, bucket, prefix, isForced, repairs, downloads } = invocation;
   try {
@@ -175,10 +164,8 @@ async function run(invocation: Invocation): Promise<string> {
     if (command === 'warm' && prefix === '') await warnOfUnguardedCopies(invocation, bucket);
     return await operate(invocation, { bucket, operation: command, prefix, isForced });
   } catch (error) {
-    const lacking = unsupportedPart(invocation, errorResponseOf(error)?.code);
-    const hint = lacking === undefined ? '' : ` Nodes of an older release lack ${lacking}: finish the upgrade first.`;
     // Keys and the remote's messages must not control the terminal.
-    if (error instanceof Error) error.message = printable(`${error.message}${hint}`);
+    if (error instanceof Error) error.message = printable(error.message);
     throw error;
   } finally {
     progress.end();

@@ -58,7 +58,6 @@ export const elementOf = (field: string): string => field.charAt(0).toUpperCase(
 
 export type KeyFault = { readonly key: string; readonly reason: string };
 
-/** A node of an older release reports no verification, and no different or unreadable keys. */
 export type RemoteStatus = Readonly<Record<(typeof STATUS_NUMBERS)[number], number>> & {
   /** Synced, Syncing, Importing, Diverged, Degraded, Stuck, Unavailable, Denied, Suspended or Unlinking. */
   readonly state: string;
@@ -75,7 +74,7 @@ export type RemoteStatus = Readonly<Record<(typeof STATUS_NUMBERS)[number], numb
   readonly unreadableKeys: readonly KeyFault[];
   /** The remote expirations that hold an import before it deletes a guarded object. */
   readonly unconfirmedExpirations: readonly string[];
-  /** The guard is All only because the link is from 0.4.0 or older. */
+  /** The guard is All only because the link was stored without one. */
   readonly guardInherited: boolean;
 };
 

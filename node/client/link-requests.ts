@@ -82,7 +82,7 @@ export async function readLink(send: Send, bucket: string): Promise<LinkedBucket
     if (responseOf(error)?.code !== 'NoSuchConfiguration') throw error;
   });
   const document = parseResponse(response?.body ?? '');
-  // An older release ignores the parameter, and lists the bucket.
+  // Another S3 server ignores the parameter, and lists the bucket.
   if (document.name !== LINK_ROOT) return undefined;
   return { link: readLinkOptions(readLinkElements(document)), status: readStatus(document.only('Status')) };
 }
@@ -96,7 +96,6 @@ export async function requireLink(send: Send, bucket: string): Promise<LinkedBuc
 /** One step of an operation. `token`: that of the previous step. Read the link before an unlink: other stores may delete the bucket. */
 export async function sendStep(send: Send, request: LinkOperation, token?: string): Promise<LinkProgress> {
   const { bucket, operation, prefix, isForced, repairs, downloads } = request;
-  // Older nodes refuse the parameters that they do not know, so a flag is sent only if it is set.
   const flags = Object.entries({ force: isForced, repair: repairs, download: downloads }).filter(([, isSet]) => isSet === true);
   const parameters = [['prefix', prefix], ...flags, ['continuation-token', token]] as const;
   const pairs = parameters.flatMap(([name, value = '']) => (value === '' ? [] : [`${name}=${uriEncode(String(value))}`]));

@@ -27,7 +27,6 @@ export function releaseRequest(bucket: string, manager?: Manager): AwsRequest {
   return requestOf(bucket, { Namespace: manager?.namespace, Resource: manager?.name });
 }
 
-/** Older nodes ignore the parameter. They refuse this document as MalformedXML, whereas a DELETE would remove the bucket's namespace. */
 function requestOf(bucket: string, content: XmlContent): AwsRequest {
   return { method: 'PUT', path: `/${bucket}`, query: `namespace&${MANAGED_SETTINGS}=true`, body: buildXml(MANAGED_ROOT, content) };
 }

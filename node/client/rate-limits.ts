@@ -3,7 +3,7 @@ import { readInteger } from '../text/number.ts';
 import { isLimited, RATE_LIMIT_SOURCES, type RateLimit, type RateLimitSource, type RateLimits } from '../text/rate-limit.ts';
 import type { XmlElement } from '../xml/reader.ts';
 import { renderElement } from '../xml/writer.ts';
-import { AwsError, type AwsRequest, type IamParameters, parseResponse } from './aws-client.ts';
+import { type AwsRequest, type IamParameters, parseResponse } from './aws-client.ts';
 
 export const RATE_LIMIT_SETTING = 'rate-limit';
 export const RATE_LIMIT_ROOT = 'RateLimitConfiguration';
@@ -19,21 +19,15 @@ function limitIn(element: XmlElement): RateLimit {
   return { requestsPerSecond: rate('RequestsPerSecond'), bytesPerSecond: rate('BytesPerSecond') };
 }
 
-/** A node of 0.5.0 takes this request for a listing, which `max-keys` keeps empty. Newer nodes ignore that parameter. */
 export function readBucketLimitRequest(bucket: string): AwsRequest {
-  return { method: 'GET', path: `/${bucket}`, query: `${RATE_LIMIT_SETTING}&max-keys=0` };
-}
-
-/** The response to `readBucketLimitRequest`, or nothing in place of an older node's listing. */
-export function withoutListing(response: string): string {
-  return parseResponse(response).name === RATE_LIMIT_ROOT ? response : '';
+  return { method: 'GET', path: `/${bucket}`, query: RATE_LIMIT_SETTING };
 }
 
 export function bucketLimitIn(response: string): RateLimit {
   return limitIn(parseResponse(response));
 }
 
-/** An empty limit deletes the setting. A node of 0.5.0 answers both methods with 501, as it does for any parameter that it does not know. */
+/** An empty limit deletes the setting. */
 export function writeBucketLimitRequest(bucket: string, limit: RateLimit): AwsRequest {
   const request = { path: `/${bucket}`, query: RATE_LIMIT_SETTING };
   if (!isLimited(limit)) return { ...request, method: 'DELETE' };
@@ -57,9 +51,4 @@ export function writePrincipalLimitCall(
 ): readonly [action: string, parameters: IamParameters] {
   const parameters = { [`${kind}Name`]: name, Source: source, ...rateLimitFields(limit) };
   return [`${isLimited(limit) ? 'Put' : 'Delete'}${kind}RateLimit`, parameters];
-}
-
-/** Whether a request for a rate limit was refused by a node of 0.5.0, or because the cluster still has one. */
-export function lacksRateLimits(error: unknown): boolean {
-  return error instanceof AwsError && (error.code === 'NotImplemented' || error.code === 'InvalidAction');
 }

@@ -83,7 +83,7 @@ export type NodeStatus = {
   readonly state: 'Healthy' | 'Healing' | 'Degraded' | 'Starting' | 'Unreachable';
   readonly reason: string;
   readonly drives: readonly DriveStatus[];
-  /** Null if the node did not report, as nodes of older releases never do. */
+  /** Null if the node did not report. */
   readonly details: {
     readonly version: string;
     readonly uptimeSeconds: number;
@@ -140,9 +140,9 @@ export type ClusterStatus = {
   readonly capacity: Capacity;
   /** The last five minutes, oldest first. */
   readonly traffic: readonly TrafficPoint[];
-  /** The paths that object data took recently. Older nodes omit it. */
+  /** The paths that object data took recently. */
   readonly transfers?: TransferSummary;
-  /** The busiest users and buckets. Older nodes omit it. */
+  /** The busiest users and buckets. */
   readonly load?: LoadSummary;
   readonly activities: readonly Activity[];
   readonly nodes: readonly NodeStatus[];
@@ -157,10 +157,10 @@ export type CacheUsage = {
   readonly lookupHits: number;
   readonly lookupMisses: number;
   readonly evictions: number;
-  /** Writes that were acknowledged without being stored. Older nodes omit it, and the next field. */
-  readonly declined?: number;
+  /** Writes that were acknowledged without being stored. */
+  readonly declined: number;
   /** Their keys miss. Their objects, and the requests for them, are in no other figure. */
-  readonly unavailableDrives?: number;
+  readonly unavailableDrives: number;
 };
 
 export type LinkState =
@@ -192,14 +192,14 @@ export type BucketLink = {
   readonly stuckCount: number;
   /** The first ten. */
   readonly stuckKeys: readonly LinkKeyFault[];
-  /** The end of the last complete verification; 0 if there is none. Older nodes omit it, and the next four fields. */
-  readonly verifiedMs?: number;
-  readonly differenceCount?: number;
+  /** The end of the last complete verification; 0 if there is none. */
+  readonly verifiedMs: number;
+  readonly differenceCount: number;
   /** The first ten. */
-  readonly differentKeys?: readonly LinkKeyFault[];
-  readonly unreadableCount?: number;
+  readonly differentKeys: readonly LinkKeyFault[];
+  readonly unreadableCount: number;
   /** The first ten. */
-  readonly unreadableKeys?: readonly LinkKeyFault[];
+  readonly unreadableKeys: readonly LinkKeyFault[];
   /** GETs since the nodes started. Only if the request names the bucket. */
   readonly reads?: { readonly hits: number; readonly misses: number };
 };
@@ -207,8 +207,7 @@ export type BucketLink = {
 export type BucketUsage = {
   readonly name: string;
   readonly createdMs: number;
-  /** Older nodes omit it. */
-  readonly isCache?: boolean;
+  readonly isCache: boolean;
   /** Null if the caller may see only the name. At most 30 s old. */
   readonly usage: {
     readonly objects: number;

@@ -6,7 +6,7 @@
  *
  *     include = "_cluster.toml"
  *
- * before its first table; the file of that name in the same folder is then appended to it. Keys that 0.1.0 does not know are in a third
+ * before its first table; the file of that name in the same folder is then appended to it. The later keys are in a third
  * file (later-keys.ts).
  */
 import { existsSync } from 'node:fs';

@@ -1,9 +1,8 @@
 /**
- * Configuration keys that were added after 0.1.0, as the operator writes them.
+ * The later keys: those that the operator writes although a node may not know them.
  *
- * A node rejects a configuration with an unknown key, and the operator may be newer than the nodes. So these keys are in a separate file,
- * which 0.1.0 nodes never read. Newer nodes apply the keys that they know and report the rest, so that the operator can show what is not in
- * effect.
+ * A node rejects a configuration with an unknown key, and the operator may be newer than the nodes. So these keys are in a separate file.
+ * A node applies those that it knows and reports the rest, so that the operator can show what is not in effect.
  */
 import { createHash } from 'node:crypto';
 import { isObject } from '../text/json.ts';

@@ -27,7 +27,7 @@ export type ParseResult =
       readonly hostWarnings?: readonly string[];
       /** Also only for the short form. */
       readonly wishes?: HostWishes;
-      /** Present if the operator wrote keys that were added after 0.1.0. */
+      /** Present if the operator wrote later keys (later-keys.ts). */
       readonly later?: LaterKeys & { /** Of the configuration without them. */ readonly ownHash: string };
     }
   | { readonly kind: 'invalid'; readonly problems: readonly Problem[] };

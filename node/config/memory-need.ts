@@ -32,7 +32,7 @@ export type NodeShape = EndpointShape & {
 /** `purpose`: the use that decides, as in "too small for PURPOSE". */
 export type MemoryNeed = { readonly neededBytes: number; readonly purpose: string };
 
-export const needOfDrives = (neededBytes: number): MemoryNeed => ({ neededBytes, purpose: 'the index of its drives' });
+const needOfDrives = (neededBytes: number): MemoryNeed => ({ neededBytes, purpose: 'the index of its drives' });
 
 /** In whole GiB. */
 export function memoryNeed(shape: NodeShape): MemoryNeed {

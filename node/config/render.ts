@@ -48,7 +48,7 @@ export function renderSharedPart(config: Omit<NodeConfig, 'node' | 'listen' | 'd
   ].join('\n');
 }
 
-/** Keys that were added after 0.1.0 (later-keys.ts). */
+/** The later keys (later-keys.ts). */
 export function renderLaterKeys(later: Readonly<Record<string, unknown>>): string {
   return `${header}${renderTables(later)}`;
 }

@@ -104,7 +104,7 @@ export const Network = Type.Object(
     receive_window_bytes: Type.Optional(Type.Integer({ minimum: 64 * 1024, maximum: 1024 ** 4, unit: 'bytes' })),
     /**
      * [RDMA between nodes](docs/operating/rdma.md#between-nodes), which `[peer_tls]` encrypts. `auto`: enabled if there is a device.
-     * `always`: also without one, and unencrypted with nodes of 0.4.0 or older. `off`: disabled.
+     * `always`: also without one. `off`: disabled.
      */
     rdma_links: Type.Optional(Type.Enum(['auto', 'off', 'always'], { fallback: 'auto' })),
   },

@@ -21,7 +21,7 @@ const pasted: readonly (readonly [RegExp, string])[] = [
   [/[\u00a0\u2000-\u200b\u202f\u3000\ufeff]/, 'a non-ASCII space; use a plain space'],
 ];
 
-/** Separates a configuration from the keys added after 0.1.0 (later-keys.ts), which may repeat its tables. */
+/** Separates a configuration from the later keys (later-keys.ts), which may repeat its tables. */
 const LATER_MARK = '\n#: later keys\n';
 
 type Document = Readonly<Record<string, unknown>>;
@@ -62,7 +62,7 @@ function parsePart(text: string): TomlResult {
   }
 }
 
-/** Appends the keys that were added after 0.1.0. */
+/** Appends the later keys. */
 export function appendLaterKeys(text: string, later: string): string {
   return `${text}${LATER_MARK}${later}`;
 }

@@ -13,7 +13,6 @@ import { type TokenProblem, WebTokenError, type WebTokens } from '../identity/we
 import { makeAccessKeys, randomLetters } from '../names/access-keys.ts';
 import type { XmlContent } from '../xml/writer.ts';
 import { authorize } from './authorization.ts';
-import { refuseDuringUpgrade } from './documents.ts';
 import { IamError, type IamErrorCode } from './errors.ts';
 import { policyOfArn } from './find.ts';
 import type { Caller, Context, Operation, Outcome } from './operation.ts';
@@ -30,7 +29,6 @@ export type IamService = {
   readonly webTokens: Pick<WebTokens, 'read'>;
   /** Signs temporary credentials. It may be rotated. */
   readonly ownerSecretKey: () => string;
-  readonly clusterVersion: () => Promise<number>;
 };
 
 /** The caller, as authenticated by the data plane. */
@@ -44,7 +42,6 @@ export async function run(
 ): Promise<XmlContent | undefined> {
   refuseUnknownParameters(operation, form);
   const work = operation.read(form);
-  await refuseDuringUpgrade(operation, form, service.clusterVersion);
   const nowMs = wallMs();
   const isReadOnly = /^(Get|List|Assume)/.test(operation.name);
   const about = (identities: Identities): string | undefined => entityOf(operation, form, { identities, account: service.account, sender });
@@ -56,7 +53,6 @@ export async function run(
   const common = {
     uses,
     account: service.account,
-    clusterVersion: await service.clusterVersion(),
     caller,
     accessKey: sender.accessKey,
     isSession: sender.session !== undefined,

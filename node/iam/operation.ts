@@ -20,8 +20,6 @@ export type Context = {
   readonly identities: Identities;
   /** The cluster's number in ARNs. */
   readonly account: string;
-  /** Below 3, the cluster may have nodes of the previous release. */
-  readonly clusterVersion: number;
   readonly caller: Caller;
   /** The access key that the request is signed with, and whether it is a temporary one. */
   readonly accessKey: string;

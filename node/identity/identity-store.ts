@@ -36,7 +36,6 @@ type UnfinishedRevocation = { readonly accessKey: string; readonly isDeletion: b
 type Options = { readonly limitBytes?: number; readonly backOff?: () => Promise<void> };
 
 export class IdentityStore {
-  readonly #settings: HiddenSettings;
   readonly #replica: Replica;
   readonly #runner: TaskRunner;
   readonly #committer: Committer;
@@ -52,7 +51,7 @@ export class IdentityStore {
     const [replica, records] = [new Replica(settings), new Records(settings)];
     const runner = new TaskRunner(records, () => replica.cached);
     this.#committer = new Committer({ settings, replica, records, runner, limitBytes, backOff });
-    [this.#settings, this.#replica, this.#runner] = [settings, replica, runner];
+    [this.#replica, this.#runner] = [replica, runner];
   }
 
   /**
@@ -118,8 +117,6 @@ export class IdentityStore {
     await this.#complete(tasks, state).catch((error: unknown) => {
       throw notEnforced(error, { isStored: ids.length > 0 });
     });
-    // Older nodes would write the records again on their next read.
-    if (commit.isLegacy && tasks.length > 0) await unless('any', this.#committer.commit());
     return finish!();
   }
 
@@ -137,8 +134,7 @@ export class IdentityStore {
       for (const task of state.tasks) if (abandoned.has(keyOfTask(task))) this.#takeOver(task, state).catch(onError);
     }
     this.#intervals += 1;
-    if (this.#runner.hasProgress(pending.tasks) || (pending.isLegacy && (await this.#settings.mayUsePages())))
-      await this.#committer.commit();
+    if (this.#runner.hasProgress(pending.tasks) || pending.isLegacy) await this.#committer.commit();
   }
 
   async #tryToComplete(tasks: readonly Task[], state: State): Promise<void> {
@@ -168,9 +164,8 @@ export class IdentityStore {
   }
 }
 
-/** A legacy document shows progress only by a shorter list. */
 function progressOf(task: Task): string {
-  return `${keyOfTask(task)} ${task.heartbeat} ${task.records.length}`;
+  return `${keyOfTask(task)} ${task.heartbeat}`;
 }
 
 function revocationsOf({ records }: Task, { identities }: State): readonly UnfinishedRevocation[] {

@@ -8,10 +8,9 @@ import { unless } from '../engine/errors.ts';
 import { Semaphore } from '../engine/semaphore.ts';
 import { HiddenSettings, type Place, pack, type StorePrimitives, unpack } from './store/hidden-settings.ts';
 
-/** Below cluster version 3, all entries are in one document. Afterwards it still answers for keys that have not been used since. */
+/** Cluster version 2 stored all entries in one document. It still answers for keys that have not been used since. */
 const LEGACY: Place = { bucket: 'uses', setting: 'uses' };
 /** Only the most recent entries are kept. */
-const MAX_LEGACY_ENTRIES = 20_000;
 const MAX_SHARD_ENTRIES = 1000;
 /** Several cores and nodes report the same use. */
 const HOUR_SECONDS = 3600;
@@ -29,8 +28,8 @@ export class KeyUses {
   readonly #lastWrites = new Map<string, Promise<void>>();
   /** Uses that this node is still storing, so that it can report them at once. */
   readonly #unsaved = new Map<string, LastUse>();
-  /** `isFinal`: it was read when nodes no longer wrote it. */
-  #legacy: { readonly etag: string | undefined; readonly uses: Uses; readonly isFinal: boolean } | undefined;
+  /** No node writes it, so it is read once. */
+  #legacy: Uses | undefined;
 
   constructor(primitives: StorePrimitives) {
     this.#settings = new HiddenSettings(primitives);
@@ -47,7 +46,7 @@ export class KeyUses {
   }
 
   async #queue(who: string, use: LastUse): Promise<void> {
-    const place = (await this.#settings.mayUsePages()) ? shardOf(who) : LEGACY;
+    const place = shardOf(who);
     const { bucket } = place;
     const queued = this.#queued.get(bucket) ?? new Map<string, LastUse>();
     if (use.atSeconds > (queued.get(who)?.atSeconds ?? 0)) queued.set(who, use);
@@ -68,12 +67,8 @@ export class KeyUses {
   }
 
   async #readLegacy(): Promise<Uses> {
-    if (this.#legacy?.isFinal === true) return this.#legacy.uses;
-    const isFinal = await this.#settings.mayUsePages();
-    const stored = await this.#settings.read(LEGACY);
-    const uses = this.#legacy !== undefined && this.#legacy.etag === stored?.etag ? this.#legacy.uses : decode(stored?.text);
-    this.#legacy = { etag: stored?.etag, uses, isFinal };
-    return uses;
+    this.#legacy ??= decode((await this.#settings.read(LEGACY))?.text);
+    return this.#legacy;
   }
 
   async #store(place: Place, noted: Uses): Promise<void> {
@@ -83,7 +78,7 @@ export class KeyUses {
       const newer = [...noted].filter(([who, { atSeconds }]) => atSeconds >= (uses.get(who)?.atSeconds ?? 0) + HOUR_SECONDS);
       if (newer.length === 0) return undefined;
       const entries = [...new Map([...uses, ...newer])].toSorted(([, left], [, right]) => right.atSeconds - left.atSeconds);
-      return pack(entries.slice(0, place === LEGACY ? MAX_LEGACY_ENTRIES : MAX_SHARD_ENTRIES));
+      return pack(entries.slice(0, MAX_SHARD_ENTRIES));
     };
     await unless('any', this.#settings.update(place, merge, { create: true }));
   }

@@ -7,15 +7,12 @@ import type { Who } from '../policy/statement.ts';
 import { arnOf, sessionArn } from './arns.ts';
 import { type Entities, findById, findByLegacyName, findNamed, type Identities, legacyNameOf, type Role, type User } from './identities.ts';
 
-/** From this cluster version on, every node binds the policies that it stores. */
-export const BINDING_VERSION = 3;
-
 /** A user, a role, or one session of a role. */
 export type Person = {
   /** The unique id; for a session, the role's and the session name after a colon, as in `aws:userid`. */
   readonly id: string;
   readonly arn: string;
-  /** For nodes that do not know ids. */
+  /** As the compiled statements name it. */
   readonly who: Who;
 };
 
@@ -68,7 +65,6 @@ export function withCurrentPrincipals(directory: Directory, document: string, bi
 }
 
 /** The fields of a new user or role, or of `before` when it is renamed, that keep policies without bindings on the identities they meant. */
-export function legacyFields(clusterVersion: number, before?: User): Pick<User, 'legacyName'> {
-  if (clusterVersion < BINDING_VERSION) return {};
+export function legacyFields(before?: User): Pick<User, 'legacyName'> {
   return { legacyName: before === undefined ? '' : legacyNameOf(before) };
 }

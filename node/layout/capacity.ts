@@ -28,14 +28,12 @@ export function spaceOf(drives: readonly DriveReport[]): Space {
 }
 
 /**
- * What a move would copy from each drive of a set. A drive may hold more: abandoned writes, and separate copies of shared shards that 0.2.0
- * made when it healed. So the emptiest drive that has every shard counts, and without one the fullest.
+ * What a move would copy from each drive of a set. A drive may hold more: abandoned writes, and separate copies of shared shards that
+ * earlier releases made when they healed. So the emptiest drive that has every shard counts, and without one the fullest.
  */
 function contentsOf(drives: readonly DriveReport[]): Pick<SetSpace, 'liveBytes' | 'recordBytes'> {
-  const sizes = drives
-    .map(({ fullyRedundant, usedBytes, liveBytes = usedBytes, recordBytes = 0 }) => ({ fullyRedundant, liveBytes, recordBytes }))
-    .toSorted((left, right) => left.liveBytes - right.liveBytes);
-  const { liveBytes = 0, recordBytes = 0 } = sizes.find(({ fullyRedundant }) => fullyRedundant === true) ?? sizes.at(-1) ?? {};
+  const sizes = drives.toSorted((left, right) => left.liveBytes - right.liveBytes);
+  const { liveBytes = 0, recordBytes = 0 } = sizes.find(({ fullyRedundant }) => fullyRedundant) ?? sizes.at(-1) ?? {};
   return { liveBytes, recordBytes };
 }
 

@@ -27,7 +27,7 @@ export type PoolWish = {
   readonly state?: PoolState | undefined;
 };
 
-export type HoldReason = 'UpgradeRequired' | 'WaitingForNodes' | 'InsufficientCapacity' | 'LastPool' | 'DecommissionQueued';
+export type HoldReason = 'WaitingForNodes' | 'InsufficientCapacity' | 'LastPool' | 'DecommissionQueued';
 
 /** `reason` and `message` tell why the pool does not advance, if that is so. */
 export type PoolProgress = { readonly name: string; readonly state: PoolState; readonly reason?: HoldReason; readonly message: string };
@@ -38,9 +38,6 @@ export type LayoutDecision = {
   /** One for each wish, in the returned layout. */
   readonly pools: readonly PoolProgress[];
 };
-
-/** Older nodes would serve objects that have moved. */
-const MOVING_VERSION = 3;
 
 type Hold = { readonly reason: HoldReason; readonly message: string };
 type Situation = {
@@ -71,7 +68,7 @@ export function nextLayout(layout: Layout, wishes: readonly PoolWish[], reports:
   let next = layout;
   for (const { pools, outcome } of [finish, join, grow, drain, remove].map((step) => step(situation))) {
     if (outcome === undefined) continue;
-    const result = 'hash' in outcome || unsettled?.reason === 'UpgradeRequired' ? (unsettled ?? outcome) : outcome;
+    const result = 'hash' in outcome ? (unsettled ?? outcome) : outcome;
     if (!('hash' in result)) for (const pool of pools) holds.set(pool, result);
     else if (next === layout) next = result;
   }
@@ -99,11 +96,7 @@ export function poolState(layout: Layout, { name, decommission, state }: PoolWis
 /** Nodes serve only the epochs next to their own, so none may be left two behind. */
 function whyUnsettled({ layout, reports }: Situation): Hold | undefined {
   if (reports.length === 0) return waiting('no node is reachable');
-  // A node that has not started reports version 0, which says nothing about its release.
   if (reports.every(({ clusterVersion }) => clusterVersion === 0)) return waiting('no node is ready');
-  if (reports.every(({ clusterVersion }) => clusterVersion < MOVING_VERSION)) {
-    return { reason: 'UpgradeRequired', message: 'all nodes must first run a release that can move objects, and reach each other' };
-  }
   const behind = reports.find(({ epoch }) => epoch !== layout.epoch);
   return behind && waiting(`node ${behind.node} has layout epoch ${behind.epoch}: expected ${layout.epoch}`);
 }
@@ -120,25 +113,7 @@ function finish({ layout, wishes, reports }: Situation): Step {
 function join(situation: Situation): Step {
   const ready = situation.pools('Pending', false).filter(({ sets = [] }) => sets.length > 0);
   if (ready.length === 0) return { pools: [] };
-  const hold = ready.some(({ sets = [] }) => hasWriteQuorum(sets)) ? whyNoWriteQuorum(situation) : undefined;
-  return { pools: ready, outcome: hold ?? withPools(situation.layout, ready) };
-}
-
-function hasWriteQuorum(sets: readonly ErasureSet[]): boolean {
-  return sets.some(({ writeQuorum }) => writeQuorum !== undefined);
-}
-
-/** An older node would refuse this and every later layout. One that is down may be such a node, unless its sets are out of use. */
-function whyNoWriteQuorum({ layout, reports }: Situation): Hold | undefined {
-  if (hasWriteQuorum(layout.sets)) return undefined;
-  const older = reports.find(({ supportsWriteQuorum }) => supportsWriteQuorum !== true);
-  if (older !== undefined)
-    return { reason: 'UpgradeRequired', message: `node ${older.node} must first run a release that supports a minimal write quorum` };
-  const reported = new Set(reports.map(({ node }) => node));
-  const silent = setsInUse(layout)
-    .flatMap(({ slots }) => slots)
-    .find(({ node }) => !reported.has(node));
-  return silent && waiting(`node ${silent.node} must first confirm that it supports a minimal write quorum`);
+  return { pools: ready, outcome: withPools(situation.layout, ready) };
 }
 
 /** The next epoch, in which these pools have joined with weight 0. */

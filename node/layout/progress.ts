@@ -43,23 +43,22 @@ export type DriveReport = {
   readonly setId: number;
   readonly slot: number;
   readonly serving: boolean;
-  /** It has its shard of every object. Nodes of 0.2.0 omit it. */
-  readonly fullyRedundant?: boolean;
+  /** It has its shard of every object. */
+  readonly fullyRedundant: boolean;
   readonly capacityBytes: number;
   readonly usedBytes: number;
-  /** `usedBytes` without what compaction frees. Nodes of 0.2.0 omit it. */
-  readonly liveBytes?: number;
+  /** `usedBytes` without what compaction frees. */
+  readonly liveBytes: number;
   /** The part of `liveBytes` that holds keys, metadata and the index, and so does not depend on the number of data shards. */
-  readonly recordBytes?: number;
+  readonly recordBytes: number;
 };
 
 /** The response of one reachable node. */
 export type NodeReport = {
   readonly node: number;
   readonly epoch: number;
+  /** 0 until the node is ready. */
   readonly clusterVersion: number;
-  /** Absent in releases that refuse a layout in which a set has its own write quorum. */
-  readonly supportsWriteQuorum?: boolean;
   readonly sets: readonly SetProgress[];
   readonly drives: readonly DriveReport[];
 };

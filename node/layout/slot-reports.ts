@@ -9,8 +9,8 @@ export type SlotReport = {
   readonly drive: number;
   readonly state: string;
   readonly reason?: string | undefined;
-  /** The drive's redundancy by its released name, which all releases send. Absent if only the link to its node is known. */
-  readonly heal?: string | undefined;
+  /** Absent if only the link to its node is known. */
+  readonly redundancy?: string | undefined;
   readonly full?: boolean | undefined;
   readonly unrecoverable?: number | undefined;
 };
@@ -18,16 +18,11 @@ export type SlotReport = {
 /** One node's report of one set. */
 export type SetReport = { readonly nodeId: number; readonly slots: readonly SlotReport[] };
 
-const CONDITIONS: Readonly<Record<string, SlotCondition>> = {
-  Whole: 'Redundant',
-  Blank: 'Blank',
-  Dirty: 'Backfilling',
-  Healing: 'Healing',
-};
+const CONDITIONS: readonly SlotCondition[] = ['Redundant', 'Blank', 'Backfilling', 'Healing'];
 
-export function slotFacts({ nodeId: node, drive, state, reason, heal = '', full, unrecoverable }: SlotReport): SlotFacts {
+export function slotFacts({ nodeId: node, drive, state, reason, redundancy, full, unrecoverable }: SlotReport): SlotFacts {
   if (state !== 'Serving') return { node, drive, condition: state === 'Failed' ? 'Failed' : 'Unreachable', reason: reason ?? '' };
-  return { node, drive, condition: CONDITIONS[heal] ?? 'Unreported', full, unrecoverable };
+  return { node, drive, condition: CONDITIONS.find((known) => known === redundancy) ?? 'Unreported', full, unrecoverable };
 }
 
 /** What each node says of its own slots, by slot. Only a drive's own node knows its state. */

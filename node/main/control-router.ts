@@ -64,7 +64,6 @@ export function controlRouter(
     account: accountIdOf(cluster.id),
     webTokens,
     ownerSecretKey,
-    clusterVersion: () => primitives.clusterVersion(),
   };
   const answerIam = iamRouter(iam, observe);
   const answerCluster = clusterRouter({ primitives, identities, account: iam.account, clusterStatus }, observe);

@@ -9,11 +9,11 @@ export const BUCKETS_POLICY: string = `${RESOURCE_POLICY_PREFIX}buckets`;
 /** Denies everything. */
 export const LOCKOUT_POLICY: string = `${RESOURCE_POLICY_PREFIX}closed`;
 
-/** Query parameter: the root user makes this request on behalf of the namespace that it names. Older nodes ignore it. */
+/** Query parameter: the root user makes this request on behalf of the namespace that it names. */
 export const ON_BEHALF_OF = 'x-openlake-namespace';
 /** Query parameter that marks a change as the operator's: the settings that the resource has applied before, separated by dots. */
 export const APPLIED_SETTINGS = 'x-openlake-applied';
-/** Query parameter of PutBucketPolicy: a deleted principal stays valid if the bucket's current policy names it. For operator 0.4.0. */
+/** Query parameter of PutBucketPolicy: a deleted principal stays valid if the bucket's current policy names it. */
 export const KEEP_DELETED_PRINCIPALS = 'x-openlake-keep-deleted-principals';
 /** Query parameter of PutBucketNamespace: the body has the settings that a resource manages, and the namespace stays. */
 export const MANAGED_SETTINGS = 'x-openlake-managed';

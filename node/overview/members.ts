@@ -96,7 +96,7 @@ function stateOf(
   return { state: 'Healthy', reason: report === undefined ? 'connected, but it reports no details' : waitsFor };
 }
 
-/** A slow drive is Suspect. The console of an older node could not draw a new state. */
+/** A slow drive is Suspect. */
 function withSlowness(drive: Drive, listed: readonly SlowMember[]): Drive {
   const slow = slownessOf(drive.facts, listed);
   if (slow === undefined) return drive;

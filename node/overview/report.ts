@@ -79,7 +79,6 @@ export const Report = Type.Object({
     reason: Type.String(),
     uses: Type.Optional(Type.String()),
   }),
-  /** Older nodes omit it. */
   network: Type.Optional(NetworkView),
   s3Tls: TlsMode,
   peerTls: TlsMode,
@@ -94,11 +93,11 @@ export const Report = Type.Object({
   /** Empty until its data plane runs. */
   drives: Type.Array(DriveReport),
   rebalance: RebalanceView.properties.sets,
-  /** The linked buckets that it leads. Older nodes omit it. */
+  /** The linked buckets that it leads. */
   links: Type.Optional(Type.Array(LinkView)),
-  /** Of the recent period. Older nodes omit it. */
+  /** Of the recent period. */
   transfers: Type.Optional(Type.Array(TransferView)),
-  /** Of the last seconds. Older nodes omit it. */
+  /** Of the last seconds. */
   load: Type.Optional(LoadReport),
   /** Only if its memory budget is too small. */
   memoryShortage: Type.Optional(MemoryNeedView),

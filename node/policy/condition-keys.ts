@@ -12,8 +12,6 @@ export type ConditionKey = {
   readonly isOf: (action: Action) => boolean;
   /** Whether it is evaluated as on AWS for this action. */
   readonly isSupportedFor: (action: Action) => boolean;
-  /** Whether only nodes of cluster version 3 supply it for this action. */
-  readonly needsVersion3For: (action: Action) => boolean;
 };
 
 /** Throws if the key applies to one of the actions and is not supported for it. */
@@ -38,6 +36,8 @@ const STS = 'sts:';
 /** No request here replicates an object, or re-encrypts one, so these actions are never evaluated. */
 const REPLICATED = `${NEW_OBJECTS} ReplicateObject`;
 const ENCRYPTED = `${REPLICATED} UpdateObjectEncryption`;
+
+const EXISTING_TAG = 's3:ExistingObjectTag/';
 
 const SUPPLIED: readonly Row[] = [
   [
@@ -64,12 +64,6 @@ const SUPPLIED: readonly Row[] = [
   ['s3:object-lock-legal-hold s3:object-lock-mode s3:object-lock-retain-until-date', 'PutObject'],
   ['s3:x-amz-server-side-encryption s3:x-amz-server-side-encryption-aws-kms-key-id', ENCRYPTED],
   ['s3:x-amz-server-side-encryption-customer-algorithm', REPLICATED],
-];
-
-const EXISTING_TAG = 's3:ExistingObjectTag/';
-
-/** Older nodes would evaluate these as absent. */
-const SUPPLIED_SINCE_VERSION_3: readonly Row[] = [
   ['aws:MultiFactorAuthPresent s3:TlsVersion'],
   [
     EXISTING_TAG,
@@ -93,8 +87,6 @@ const ALWAYS_ABSENT: readonly Row[] = [
 const OF_IAM: readonly Row[] = [
   ['aws:RequestTag/ aws:ResourceTag/ aws:TagKeys iam:ResourceTag/', IAM],
   ['sts:ExternalId sts:RoleSessionName', STS],
-];
-const OF_IAM_SINCE_VERSION_3: readonly Row[] = [
   ['iam:PolicyARN', IAM],
   ['aws:ResourceTag/ iam:ResourceTag/', STS],
 ];
@@ -115,10 +107,8 @@ const UNSUPPORTED: readonly Row[] = [
 
 type Entry = { readonly name: string; readonly isOf: (action: Pick<Action, 'name'>) => boolean };
 
-const sinceVersion3 = SUPPLIED_SINCE_VERSION_3.flatMap(entriesOf);
-const supplied = [...SUPPLIED.flatMap(entriesOf), ...sinceVersion3];
-const ofIamSinceVersion3 = OF_IAM_SINCE_VERSION_3.flatMap(entriesOf);
-const supported = [...supplied, ...ofIamSinceVersion3, ...[...ALWAYS_ABSENT, ...OF_IAM].flatMap(entriesOf)];
+const supplied = SUPPLIED.flatMap(entriesOf);
+const supported = [...supplied, ...[...ALWAYS_ABSENT, ...OF_IAM].flatMap(entriesOf)];
 const known = [...supported, ...UNSUPPORTED.flatMap(entriesOf)];
 
 function entriesOf([names, actions]: Row): readonly Entry[] {
@@ -131,11 +121,11 @@ function entriesOf([names, actions]: Row): readonly Entry[] {
 export const suppliedKeys: readonly string[] = [...new Set(supplied.map(({ name }) => name))];
 
 /** The keys that only requests to IAM and STS have. */
-export const iamKeys: readonly string[] = [...new Set([...OF_IAM, ...OF_IAM_SINCE_VERSION_3].flatMap(([names]) => names.split(' ')))];
+export const iamKeys: readonly string[] = [...new Set(OF_IAM.flatMap(([names]) => names.split(' ')))];
 
 /** Whether conditions of this action can ask for the tags of the stored object. */
 export function hasExistingTags(action: string): boolean {
-  return sinceVersion3.some(({ name, isOf }) => name === EXISTING_TAG && isOf({ name: action.toLowerCase() }));
+  return supplied.some(({ name, isOf }) => name === EXISTING_TAG && isOf({ name: action.toLowerCase() }));
 }
 
 export function findKey(name: string): ConditionKey | undefined {
@@ -149,6 +139,5 @@ export function findKey(name: string): ConditionKey | undefined {
     name: found.endsWith('/') ? found + name.slice(found.length) : found,
     isOf: isIn(known),
     isSupportedFor: isIn(supported),
-    needsVersion3For: isIn([...sinceVersion3, ...ofIamSinceVersion3]),
   };
 }

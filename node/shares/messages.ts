@@ -29,8 +29,6 @@ export type Claim = {
 
 export type Report = {
   readonly node: number;
-  /** The members that lack the route. A receiver without demand of its own has never asked them. */
-  readonly unsupported: readonly number[];
   readonly claims: readonly Claim[];
 };
 
@@ -45,7 +43,7 @@ const ClaimSchema = Type.Object({
 });
 
 export const ReportSchema: Type.TUnsafe<Report> = Type.Unsafe<Report>(
-  Type.Object({ node: Type.Integer(), unsupported: Type.Array(Type.Integer()), claims: Type.Array(ClaimSchema) }),
+  Type.Object({ node: Type.Integer(), claims: Type.Array(ClaimSchema) }),
 );
 
 /** One grant for each claim, in their order. */

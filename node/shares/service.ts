@@ -100,18 +100,16 @@ export class ShareService {
   /** Rejects with the reason why there are no grants. */
   async #report(claims: readonly Claim[]): Promise<Reply> {
     const config = this.#state.config();
-    const report = { node: config.node.id, unsupported: this.#allocator.unsupported, claims };
+    const report = { node: config.node.id, claims };
     const own = this.#allocator.answer(report, monotonicMs());
     if (own !== undefined) return own;
     const elected = this.#allocator.elect();
     const member = config.nodes.find(({ id }) => id === elected);
     if (member === undefined) throw new Error('this node is not connected to a majority of the members');
-    const call = { member, route: SHARES_ROUTE, body: JSON.stringify(report), timeoutMs: TIMEOUT_MS, agents: this.#agents };
+    // An allocator of 0.6.0 requires `unsupported`.
+    const body = JSON.stringify({ ...report, unsupported: [] });
+    const call = { member, route: SHARES_ROUTE, body, timeoutMs: TIMEOUT_MS, agents: this.#agents };
     const response = await askNode(config, call);
-    if (response.status === 404) {
-      this.#allocator.noteUnsupported(member.id, monotonicMs());
-      return await this.#report(claims);
-    }
     const reply = response.status === 200 ? parseJson(response.text) : undefined;
     if (this.#replies.Check(reply) && reply.grants.length === claims.length) return reply;
     throw new Error(`the admin port of node ${member.id}: ${describe(response)}`);

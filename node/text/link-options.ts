@@ -24,7 +24,7 @@ export type Link = {
   readonly syncIntervalSeconds: number;
   readonly uploadLast: readonly string[];
   readonly pins: readonly string[];
-  /** Undefined in a request: the link keeps its stored value. Undefined in a response: the mode is Backup, or the node runs 0.4.0. */
+  /** Undefined in a request: the link keeps its stored value. Undefined in a response: the mode is Backup. */
   readonly guardsFetched?: boolean | undefined;
   readonly keepsCached: boolean;
   readonly provesByDownload: boolean;
@@ -55,7 +55,7 @@ export class LinkOptionError extends Error {
 
 /** The slash excludes generation_config.json and the like: a model loads without them, so they must precede its config.json. */
 const DEFAULT_UPLOAD_LAST = ['.metadata', '_SUCCESS', '.index.json', '/config.json'];
-/** The default of release 0.3.0, which its links keep. */
+/** The default in the links that release 0.3.0 stored, which they keep. */
 export const FORMER_UPLOAD_LAST: readonly string[] = ['.metadata', '_SUCCESS'];
 const DEFAULT_SYNC_INTERVAL_SECONDS = 3600;
 const MAX_SYNC_INTERVAL_SECONDS = 365 * 86_400;
@@ -114,10 +114,7 @@ export function withStoredGuard(link: Link, stored: Link | undefined): Link {
   return { ...link, guardsFetched: link.guardsFetched ?? stored?.guardsFetched };
 }
 
-/**
- * The options that give this link, without those that do not apply to its mode. Nodes of 0.4.0 refuse the options that they do not know, so
- * those are undefined or empty at their defaults.
- */
+/** The options that give this link, without those that do not apply to its mode, and without `eviction` and `proof` at their defaults. */
 export function optionsOf(link: Link): LinkOptions {
   const { remote, bucket, prefix, mode, maxBytes, maxPendingBytes, syncIntervalSeconds, uploadLast, pins } = link;
   return {

@@ -70,8 +70,7 @@ export function limitOf({ requestsPerSecondLimit, bytesPerSecondLimit }: LoadRat
 
 /** Such as "last 10 seconds", and what is missing. */
 export function describeLoadPeriod({ periodSeconds, missingNodes }: LoadSummary): string {
-  const missing =
-    missingNodes === 0 ? '' : ` (not counted: ${count(missingNodes, 'node')} without a response, or with release 0.5.0 or older)`;
+  const missing = missingNodes === 0 ? '' : ` (not counted: ${count(missingNodes, 'node')} without a response)`;
   return `last ${count(periodSeconds, 'second')}${missing}`;
 }
 

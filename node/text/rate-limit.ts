@@ -16,10 +16,6 @@ export const MIN_BYTES_PER_SECOND = 65_536;
 export const REQUEST_RATE_FORMS = 'a whole number from 1';
 export const BYTE_RATE_FORMS = 'a size from 64KiB, such as 100MiB or 1Gi';
 
-/** The cluster version from which all nodes know rate limits. An older node would neither enforce one nor keep it in a signer record. */
-export const RATE_LIMITS_VERSION = 7;
-export const NO_RATE_LIMIT_SUPPORT = 'Rate limits require a cluster whose nodes all run a release newer than 0.5.0.';
-
 const PER_SECOND = /\s*\/\s*s(?:ec(?:ond)?)?\s*$/i;
 
 /** 100 or 100/s. Undefined if it is no valid rate. */

@@ -49,10 +49,7 @@ export const FLOWS: Readonly<Record<string, Flow>> = {
       small_object: design('small objects are always relayed'),
       encrypted_object: design('encrypted objects are always relayed'),
       holder_unavailable: fault('the storing node is down, or lacks the shard', 'restore the node or drive, and wait for healing'),
-      holder_declined: fault(
-        'the storing node is slow, runs an older release, or cannot reach the client',
-        `finish any upgrade, and ${CHECK_CLIENT}`,
-      ),
+      holder_declined: fault('the storing node is slow, or cannot reach the client', CHECK_CLIENT),
       client_credit: fault('clients accept less than one block at a time', 'run fewer reads at once in each client process'),
     },
   },

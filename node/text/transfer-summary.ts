@@ -102,7 +102,7 @@ export function formatShare(share: number): string {
 
 /** Empty if all nodes have reported. */
 export function describeMissing({ missingNodes }: TransferSummary): string {
-  return missingNodes === 0 ? '' : `not counted: ${count(missingNodes, 'node')} without a response, or with release 0.4.0 or older`;
+  return missingNodes === 0 ? '' : `not counted: ${count(missingNodes, 'node')} without a response`;
 }
 
 /** A section for a terminal. `asOf`: the end of the period, unless that is now. */

@@ -156,7 +156,7 @@ const Link = Type.Object(
         maxItems: 32,
         description:
           'Suffixes of keys that are uploaded after earlier writes in their folder. `[]`: none. ' +
-          'Defaults to `.metadata`, `_SUCCESS`, `.index.json` and `/config.json`; a link of release 0.3.0 keeps the first two.',
+          'Defaults to `.metadata`, `_SUCCESS`, `.index.json` and `/config.json`; an existing link with only the first two keeps them.',
       }),
     ),
     pins: Type.Optional(
@@ -167,7 +167,7 @@ const Link = Type.Object(
         description:
           'Which local copies are defended against losses at the remote: `Uploads`, or `All`, including fetched ones. `All` follows no ' +
           'loss or expiration without `openlake remote sync --force`. If omitted, the link ' +
-          'keeps its value: `Uploads` for a new link, `All` for a `WriteBack` link of release 0.4.0 or older. Not for `Backup`.',
+          'keeps its value: `Uploads` for a new link, `All` for a `WriteBack` link that was stored without one. Not for `Backup`.',
       }),
     ),
     eviction: Type.Optional(

@@ -109,7 +109,7 @@ const PoolDrives = Type.Object(
           maxItems: 8,
           description:
             'Blank drives that replace a failed drive of their node: names under `directories.parent`, or device paths. ' +
-            'Requires 0.2.0 on all nodes. Keep an entry once a spare has been used.',
+            'Keep an entry once a spare has been used.',
         },
       ),
     ),

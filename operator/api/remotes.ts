@@ -23,7 +23,6 @@ import { LINK_MODES } from '../../node/text/link-options.ts';
 import { SecretField } from './encryption.ts';
 import { guarded, refusesNull } from './unknown-fields.ts';
 
-const NEEDS_UPGRADE = 'Set it only after an upgrade from 0.4.0 is complete, because older nodes then ignore all remotes.';
 const closed = { additionalProperties: false } as const;
 
 export const RemoteName = (description: string) => Type.String({ ...REMOTE_NAME, maxLength: 63, description });
@@ -132,14 +131,14 @@ export const Remote = Type.Object(
       RemoteHeaders(
         'Extra request headers, whose names begin with `x-`. Those that describe a new object, such as `x-amz-storage-class`, are sent only ' +
           'with PutObject and CreateMultipartUpload. Headers of signatures, checksums, copies, user metadata and SSE-C make the remote ' +
-          `unusable. ${NEEDS_UPGRADE}`,
+          'unusable.',
       ),
     ),
     maxParts: Type.Optional(
       Type.Integer({
         minimum: 1,
         maximum: MAX_REMOTE_PARTS,
-        description: `Maximum number of parts of a multipart upload. Defaults to ${MAX_REMOTE_PARTS}. ${NEEDS_UPGRADE}`,
+        description: `Maximum number of parts of a multipart upload. Defaults to ${MAX_REMOTE_PARTS}.`,
       }),
     ),
     etags: Type.Optional(

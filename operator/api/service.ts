@@ -87,7 +87,7 @@ export const Network = Type.Object(
       nodeKey: 'network.rdma_links',
       description:
         'Whether large messages between nodes use RDMA, which mTLS encrypts. `Auto`: if nodes have an RDMA device. `Always`: also ' +
-        'without one, and unencrypted with nodes of 0.4.0 or older. `Off`: never.',
+        'without one. `Off`: never.',
     }),
   },
   { ...closed, default: {} },

@@ -247,7 +247,10 @@ export const StatusSchema = Type.Object(
     version: Type.Optional(
       Type.Object(
         { target: Type.Optional(Type.String({ maxLength: 48 })), current: Type.Optional(Type.String({ maxLength: 48 })) },
-        { description: '`target` is `spec.version`. `current` is the last release that all responding nodes reported.' },
+        {
+          description:
+            '`target` is `spec.version`. `current` is the last release that all responding nodes reported, or one that is too old for the operator.',
+        },
       ),
     ),
     endpoints: Type.Optional(

@@ -2,10 +2,7 @@
 import { Type } from 'typebox';
 import { Condition } from './status.ts';
 
-/**
- * Differs from the API version of OpenLakeCluster, because operator 0.1.0 assumes that the first kind of its API version is its own. If it
- * found one of these kinds there, it would wait for a CRD upgrade and do nothing.
- */
+/** Differs from the API version of OpenLakeCluster. Stored resources have it, so it stays. */
 export const TENANT_VERSION = 'v1alpha2';
 
 const closed = { additionalProperties: false } as const;

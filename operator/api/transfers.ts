@@ -26,7 +26,7 @@ const Flow = Type.Object({
 export const TransferStatus = Type.Object(
   {
     periodSeconds: Type.Integer({ description: 'Length of the period, which ends at `lastUpdateTime`.' }),
-    missingNodes: Type.Integer({ description: 'Members that are not counted, because they did not respond or run 0.4.0 or older.' }),
+    missingNodes: Type.Integer({ description: 'Members that are not counted, because they did not respond.' }),
     flows: Type.Array(Flow, { maxItems: 16 }),
     lastUpdateTime: Type.String({ maxLength: 40, description: 'When these values last changed.' }),
   },

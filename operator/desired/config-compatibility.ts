@@ -1,18 +1,18 @@
 /**
- * Splits a node's configuration into the keys that 0.1.0 supports and the keys that were added later.
+ * Splits a node's configuration into the base keys, which every node must know, and the later keys.
  *
- * A node rejects a configuration with unknown keys, so later keys go into a separate file. 0.1.0 does not read that file, and newer nodes
+ * A node rejects a configuration with unknown keys, so later keys go into a separate file. Nodes
  * use the keys in it that they support (node/config/later-keys.ts). This lets the operator be newer than its nodes.
  */
 import type { NodeConfig } from '../../node/config/schema.ts';
 
 type Table = Readonly<Record<string, unknown>>;
 
-/** The keys of 0.1.0, by table; a list cannot be split. Every new key that all nodes share is a later key. */
+/** The base keys, by table; a list cannot be split. Every new key that all nodes share is a later key. */
 const BASE_KEYS: Readonly<Record<string, readonly string[] | 'list'>> = {
   cluster: ['id', 'name', 'region', 'bootstrap'],
   layout: ['epoch', 'hash'],
-  // The later file is shared by all nodes. `incarnation` and `joining` are rendered only once no node runs 0.1.0.
+  // The later file is shared by all nodes. So it cannot have these.
   node: ['id', 'name', 'address', 'incarnation', 'joining'],
   listen: ['s3', 'peer', 'admin'],
   s3: ['domains'],
@@ -38,7 +38,7 @@ const BASE_KEYS: Readonly<Record<string, readonly string[] | 'list'>> = {
 export type SplitConfig = {
   /** The keys that every node reads. */
   readonly base: NodeConfig;
-  /** The keys that only nodes newer than 0.1.0 read. */
+  /** The keys that a node ignores if it does not know them. */
   readonly later: Table;
 };
 
@@ -57,11 +57,4 @@ export function splitConfig(config: NodeConfig): SplitConfig {
     }
   }
   return { base: base as NodeConfig, later };
-}
-
-/** The names of the later keys, such as `s3.domains`. */
-export function namesOf(later: Table): string[] {
-  return Object.entries(later).flatMap(([name, value]) =>
-    BASE_KEYS[name] === undefined ? [name] : Object.keys(value as Table).map((key) => `${name}.${key}`),
-  );
 }

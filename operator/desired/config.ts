@@ -24,7 +24,7 @@ import type { ClusterSpec, OpenLakeCluster } from '../api/cluster.ts';
 import type { PoolSpec } from '../api/pool.ts';
 import { parseBytes } from '../api/quantity.ts';
 import type { LayoutStatus, MemberStatus } from '../api/status.ts';
-import { namesOf, splitConfig } from './config-compatibility.ts';
+import { splitConfig } from './config-compatibility.ts';
 import { consoleTable } from './console.ts';
 import { decodeLayout } from './layout.ts';
 import { nodeKeysOf } from './node-keys.ts';
@@ -92,8 +92,8 @@ export type RenderedConfigs = {
   readonly later: LaterPart;
 };
 
-/** Keys that were added after 0.1.0, and the hash that a node reports when it has read them. */
-export type LaterPart = { readonly keys: readonly string[]; readonly hash: string };
+/** The hash that a node reports when it has read the later keys (config-compatibility.ts). */
+export type LaterPart = { readonly hash: string };
 
 /** The size of a Secret, for which the API server has a limit. */
 export function bytesOf(files: Readonly<Record<string, string>>): number {
@@ -104,13 +104,12 @@ export function renderConfigs(input: DesiredInput): RenderedConfigs {
   const files: Record<string, string> = {};
   const hashes = new Map<string, string>();
   const [first] = input.members;
-  if (first === undefined) return { files, hashes, later: { keys: [], hash: '' } };
+  if (first === undefined) return { files, hashes, later: { hash: '' } };
   // Built once, because it lists all nodes and sets.
   const split = splitConfig(nodeConfig(input, first));
   const shared = renderSharedPart(split.base);
-  const keys = namesOf(split.later);
-  if (keys.length > 0) files[LATER_FILE] = renderLaterKeys(split.later);
-  const later = { keys, hash: hashOfLaterKeys(files[LATER_FILE]) };
+  if (Object.keys(split.later).length > 0) files[LATER_FILE] = renderLaterKeys(split.later);
+  const later = { hash: hashOfLaterKeys(files[LATER_FILE]) };
   for (const member of input.members) {
     const own = renderOwnPart(ownTables(input, member));
     files[`${member.nodeName}.toml`] = own;
@@ -134,7 +133,6 @@ export function nodeConfig(input: DesiredInput, member: MemberStatus): NodeConfi
     cluster: { id: input.clusterId, name: metadata.name, region: spec.region, bootstrap: !input.bootstrapped && spec.adopt === undefined },
     layout: { ...layout, ...(input.layout.provisional === true && { provisional: true }) },
     ...ownTables(input, member),
-    // Nodes of 0.1.0 reject an `[s3]` table without `domains`.
     ...(s3 && { s3: { domains: [], ...s3 } }),
     secrets: { peer_secrets: [...input.secrets.peerSecrets], admin_token: input.secrets.adminToken },
     ...(input.secrets.peerTls === undefined ? {} : { peer_tls: peerTlsTable(input.secrets.peerTls) }),
@@ -192,7 +190,7 @@ function ownTables({ cluster: { spec }, portOffsets }: DesiredInput, member: Mem
   };
 }
 
-/** Omitted while it is 0, because nodes of 0.1.0 reject the key. */
+/** Omitted while it is 0, the default. */
 function incarnationOf({ incarnation = 0 }: MemberStatus): { readonly incarnation?: number } {
   return incarnation === 0 ? {} : { incarnation };
 }

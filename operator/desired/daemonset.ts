@@ -185,8 +185,6 @@ function variables({ spec, metadata }: OpenLakeCluster): { name: string; value: 
 /**
  * The data plane answers the liveness and readiness probes on the S3 port: if only the control plane hangs, reads and writes continue. The
  * startup probe allows half an hour, because a node may have to replay a long log.
- *
- * Nodes of 0.1.0 have no readiness path there. They ignore the header and answer the liveness path.
  */
 function probes(network: ClusterSpec['network']): Required<Pick<V1Container, 'startupProbe' | 'livenessProbe' | 'readinessProbe'>> {
   const started = { path: '/readyz', port: network.adminPort };

@@ -104,7 +104,7 @@ function earliestCoding(pool: PoolSpec): Coding | undefined {
   return { data: pool.erasure.setSize - pool.erasure.parity, parity: pool.erasure.parity };
 }
 
-/** The codings that the drives of an existing pool may have. There are two if it has no `erasure` and the default changed after 0.1.0. */
+/** The codings that the drives of an existing pool may have. There are two if it has no `erasure` and release 0.1.0 stored another default. */
 export function possibleCodings(pool: PoolSpec): Coding[] {
   const current = codingOf(pool);
   if (current === undefined) return [];

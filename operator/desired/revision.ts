@@ -17,11 +17,11 @@ import { tokenAudiences } from './remote-tokens.ts';
 /** The template that a pool's DaemonSet has now. */
 export type LastTemplate = {
   readonly revision: string;
-  /** What `describeFields` wrote. Undefined in a template of 0.1.0, whose revision is kept. */
-  readonly fields: string | undefined;
+  /** What `describeFields` wrote. */
+  readonly fields: string;
   /** When `kubectl rollout restart` last ran. */
   readonly restartedAt?: string | undefined;
-  /** What `restartRequest` ignored. Undefined in a template of 0.5.0 or earlier. */
+  /** What `restartRequest` ignored. Undefined in a stored template without that annotation. */
   readonly ignoredRestart?: string | undefined;
 };
 
@@ -86,7 +86,7 @@ export function changedFields(before: string, after: string): string[] {
 
 /** The revision for a template with these fields: that of the last template if they are the same, else a new one. */
 export function chooseRevision(fields: string, last: LastTemplate | undefined): string {
-  const isSame = last !== undefined && (last.fields === undefined || changedFields(last.fields, fields).length === 0);
+  const isSame = last !== undefined && changedFields(last.fields, fields).length === 0;
   return isSame ? last.revision : hashOf(fields).slice(0, 16);
 }
 

@@ -1,6 +1,6 @@
 /** Queries the nodes' admin API, and derives the health of the erasure sets from the responses. */
 
-import type { ConfigView, HealView, InfoView, SetsView, SlotView, SurveyView } from '../../node/admin/schemas.ts';
+import type { ConfigView, HealView, InfoView, SetsView, SurveyView } from '../../node/admin/schemas.ts';
 import { httpRequest } from '../../node/client/http-request.ts';
 import { joinEndpoint } from '../../node/config/check.ts';
 import type { NodeReport } from '../../node/layout/progress.ts';
@@ -68,14 +68,8 @@ export async function fetchAnswer(member: MemberStatus, given: AdminAccess): Pro
     view,
     error,
     ...(heal === undefined ? {} : { heal }),
-    ...(error === undefined ? { rebalance: reportOf(member, { report, config }) } : {}),
+    ...(error === undefined && report !== undefined ? { rebalance: report as NodeReport } : {}),
   };
-}
-
-/** A node of an earlier release has no such report, and supports no moves. */
-function reportOf({ id }: MemberStatus, { report, config }: { readonly report: unknown; readonly config: unknown }): NodeReport {
-  const epoch = (config as ConfigView | undefined)?.epoch ?? 0;
-  return (report as NodeReport | undefined) ?? { node: id, epoch, clusterVersion: 2, sets: [], drives: [] };
 }
 
 /** The reports of all reachable members about their layout, drives and moves. */
@@ -96,7 +90,7 @@ export async function fetchLoad(members: readonly MemberStatus[], access: AdminA
 /** Whether none of the node's own drives reports missing data. */
 function isFullyRedundant(view: NodeView | undefined): boolean {
   const own = (view?.sets ?? []).flatMap(({ slots }) => slots.filter(({ nodeId }) => nodeId === view?.nodeId));
-  return own.every(({ heal = 'Whole' }) => heal === 'Whole');
+  return own.every(({ redundancy = 'Redundant' }) => redundancy === 'Redundant');
 }
 
 export async function fetchInfo(member: MemberStatus, access: AdminAccess): Promise<InfoView | { readonly error: string }> {
@@ -124,35 +118,18 @@ export async function fetchViews(members: readonly MemberStatus[], access: Admin
 
 async function fetchView(member: MemberStatus, access: AdminAccess): Promise<NodeView | undefined> {
   try {
-    // Nodes of earlier releases ignore the scope, and send every set.
     const { sets, otherSets, hintsHeld, peers, slowMembers } = (await getJson(member, '/v1/sets?scope=own', access)) as SetsView;
     const optional = { ...(hintsHeld === undefined ? {} : { hintsHeld }), ...(peers && { peers }), ...(otherSets && { otherSets }) };
     return {
       nodeId: member.id,
       atMs: access.nowMs(),
-      sets: await withDriveDetails(sets, member, access),
+      sets,
       ...optional,
       ...(slowMembers && { slowMembers }),
     };
   } catch {
     return undefined;
   }
-}
-
-const lacksDetails = ({ heal, full }: SlotView): boolean => heal !== undefined && full === undefined;
-
-/** Nodes of earlier releases report full drives and unrecoverable objects only on other routes. */
-async function withDriveDetails(sets: SetsView['sets'], member: MemberStatus, access: AdminAccess): Promise<SetsView['sets']> {
-  if (!sets.some(({ slots }) => slots.some(lacksDetails))) return sets;
-  const [info, heal] = (await Promise.all(
-    ['/v1/info', '/v1/heal'].map((route) => getJson(member, route, access).catch(() => undefined)),
-  )) as [InfoView | undefined, HealView | undefined];
-  const detailed = (slot: SlotView): SlotView => ({
-    ...slot,
-    full: info?.drives.find(({ index }) => index === slot.drive)?.full === true,
-    unrecoverable: heal?.drives.find(({ index }) => index === slot.drive)?.irreparable.length ?? 0,
-  });
-  return sets.map((set) => ({ ...set, slots: set.slots.map((slot) => (lacksDetails(slot) ? detailed(slot) : slot)) }));
 }
 
 /** Far above any real response, which has a few KiB for each set. */

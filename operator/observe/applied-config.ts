@@ -24,7 +24,7 @@ type LaterPart = Pick<NodeConfig, 'encryption' | 'remotes'> & { readonly s3_tls?
 export function readAppliedSecrets(files: Readonly<Record<string, string>>): Snapshot['applied'] {
   const { secrets, credentials, peer_tls } = readPart<SharedPart>(files[SHARED_FILE]);
   if (secrets?.peer_secrets === undefined || secrets.admin_token === undefined || credentials === undefined) return undefined;
-  // 0.1.0 supports none of these tables, so they are among the later keys.
+  // These tables are among the later keys.
   const { encryption, remotes, s3_tls } = readPart<LaterPart>(files[LATER_FILE]);
   const masterKeys = encryption?.keys;
   const peerTls = peer_tls === undefined ? undefined : readPeerTlsSettings(peer_tls, files);

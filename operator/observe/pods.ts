@@ -35,9 +35,8 @@ export function observePod(pod: V1Pod): ObservedPod {
   };
 }
 
-function demandsOf(spec: V1PodSpec | undefined): Pick<ObservedPod, 'capabilities' | 'devices' | 'usage' | 'tolerations'> {
+function demandsOf(spec: V1PodSpec | undefined): Pick<ObservedPod, 'devices' | 'usage' | 'tolerations'> {
   return {
-    capabilities: spec?.containers[0]?.securityContext?.capabilities?.add ?? [],
     devices: devicesOf(spec),
     usage: usageOf(spec),
     tolerations: (spec?.tolerations ?? []) as Toleration[],

@@ -58,7 +58,7 @@ export type ObservedPod = {
   readonly pool: string;
   /** Revision of the template that it was made from. */
   readonly revision: string;
-  /** Hashes of its restart fields (desired/revision.ts); empty if operator 0.1.0 created it. */
+  /** Hashes of its restart fields (desired/revision.ts); empty if it has no such annotation. */
   readonly restartFields: string;
   readonly ready: boolean;
   /** When it became ready; undefined while it is not. */
@@ -78,8 +78,6 @@ export type ObservedPod = {
   readonly terminationMessage: string;
   /** The annotation that plan/children/config-refresh.ts wrote last; empty if there is none. */
   readonly configNews: string;
-  /** Linux capabilities that its container adds. */
-  readonly capabilities?: readonly string[];
   /** The image pull Secrets that it has, or that its template had. */
   readonly pullSecrets?: readonly string[];
   /** The device plugin resources that it requests. */
@@ -113,6 +111,8 @@ export type ObservedChild = {
   readonly ignoredRestart?: string | undefined;
   /** The device plugin resources that this template requests. */
   readonly devices?: readonly string[] | undefined;
+  /** The path of the readiness probe in a Deployment's template. */
+  readonly probePath?: string | undefined;
   /** Why a Deployment cannot create pods. */
   readonly failure?: string | undefined;
 };
@@ -193,7 +193,7 @@ export type Snapshot = {
   readonly appliedClusterId?: string | undefined;
   /** Hash of each node's configuration as it was applied last, by node name. */
   readonly appliedHashes?: ReadonlyMap<string, string> | undefined;
-  /** Hash of the keys in it that came after 0.1.0; empty if there are none. */
+  /** Hash of the later keys in it (desired/config-compatibility.ts); empty if there are none. */
   readonly appliedLaterHash?: string | undefined;
   /** New random secrets, for a cluster that has none. */
   readonly generated: ClusterSecrets & { readonly clusterId: string; readonly masterKey: string };

@@ -11,7 +11,7 @@ test('the pattern tells names from files', () => {
   for (const command of ['pip install -U openlake', "pip install 'openlake-client[torch]'", 'npx openlake up', 'npm i -g openlake@0.3']) {
     assert.match(command, BY_NAME);
   }
-  for (const command of ['pip install openlake_client-*.whl', 'npm install openlake-0.3.0.tgz', 'npx --no-install openlake up']) {
+  for (const command of ['pip install openlake_client-*.whl', 'npm install openlake-0.6.0.tgz', 'npx --no-install openlake up']) {
     assert.doesNotMatch(command, BY_NAME);
   }
 });

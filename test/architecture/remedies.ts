@@ -79,7 +79,6 @@ export const REMEDIES: Readonly<Record<string, Readonly<Record<string, readonly 
     '`LastPool`': [plan('a pool is added'), plan('decommission is unset')],
     '`NodesNotEligible`': [plan('more nodes are provided')],
     '`LayoutImpossible`': [plan('the pool is corrected'), plan('the pool is removed from the spec')],
-    '`UpgradeRequired`': [plan('all nodes are upgraded'), plan('the pool is removed from the spec')],
   },
   'rebalancing-is-stalled': {
     '`WaitingForNodes`': [plan('the node returns')],
@@ -180,6 +179,7 @@ export const REMEDIES: Readonly<Record<string, Readonly<Record<string, readonly 
       ['test/operator/plan/members/recover-members.test.ts', 'the layout is recovered once the pools are corrected'],
       writtenOff,
     ],
+    '`UpgradeRequired`': [['test/operator/main/old-nodes.test.ts', 'the new release starts once it is gone']],
     '`RolloutStuck`': [['test/kube/rollout.test.ts', 'the correction replaces the broken pod first']],
     '`PodCannotReturn`': [protection('a tainted node keeps its pod'), protection('a pod that admission would refuse')],
     '`ProgressDeadlineExceeded`': [['test/operator/plan/progress.test.ts', 'a wait is Stalled at the deadline']],

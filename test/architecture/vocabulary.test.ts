@@ -17,12 +17,12 @@ const TERMS: Readonly<Record<string, string>> = {
   patience: 'timeout',
   'temporary keys?': 'temporary credentials',
   'beyond repair': 'unrecoverable',
-  'the first release': '0.1.0',
+  'the first release': 'the number of that release',
 };
 
-/** Names in code marks, a stored state and a released JSON key are exempt. */
+/** Names in code marks and a stored state are exempt. */
 function paraphrases(line: string): readonly string[] {
-  const prose = line.replaceAll(/`[\w ]+`|"in force"|\bmend:/g, '');
+  const prose = line.replaceAll(/`[\w ]+`|"in force"/g, '');
   return Object.entries(TERMS).flatMap(([pattern, term]) => {
     const found = new RegExp(`\\b(?:${pattern})\\b`, 'i').exec(prose);
     return found === null ? [] : [`"${found[0]}": write ${term}`];

@@ -4,7 +4,7 @@ kind: OpenLakeCluster
 metadata:
   name: bench
 spec:
-  version: "0.1.0"
+  version: "0.6.0"
   pools:
     - name: p0
       nodes:

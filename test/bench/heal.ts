@@ -109,7 +109,7 @@ async function watchHealing(cluster: TestCluster, admin: string): Promise<Result
     }
     if (objects === 0) startedMs = askedMs;
     if (objects === 0 && askedMs - watchedMs > START_TIMEOUT_MS) throw new Error(`the node at ${admin} has not started to heal`);
-    if (view?.whole && objects > 0) return { objects, bytes, seconds: (endedMs - startedMs) / 1000 };
+    if (view?.fullyRedundant && objects > 0) return { objects, bytes, seconds: (endedMs - startedMs) / 1000 };
     await new Promise((done) => setTimeout(done, LOOK_EVERY_MS));
   }
 }

@@ -94,7 +94,7 @@ async function failByWrites(node: NodeProcess): Promise<void> {
 /** Waits until all drives serve and lack nothing. */
 async function whole(node: NodeProcess): Promise<void> {
   const isSo = async (): Promise<boolean> =>
-    (await drivesOf(node)).every(({ state }) => state === 'Healthy') && ((await node.admin('/v1/heal')) as HealView).whole;
+    (await drivesOf(node)).every(({ state }) => state === 'Healthy') && ((await node.admin('/v1/heal')) as HealView).fullyRedundant;
   await until(isSo, `all drives to be whole\n${node.log}`);
 }
 

@@ -60,7 +60,7 @@ async function readFrom(node: NodeProcess): Promise<void> {
   client.destroy();
 }
 
-const isWhole = async (node: NodeProcess): Promise<boolean> => ((await node.admin('/v1/heal')) as HealView).whole;
+const isWhole = async (node: NodeProcess): Promise<boolean> => ((await node.admin('/v1/heal')) as HealView).fullyRedundant;
 
 before(async () => {
   for (const number of [0, 1, 2, 3, BLANK, SECOND_BLANK, FOREIGN, COPY]) {

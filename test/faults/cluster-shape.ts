@@ -30,7 +30,7 @@ export function writeResource(shape: Shape, folder: string): string {
     kind: 'OpenLakeCluster',
     metadata: { name: `faults-${nodes}` },
     spec: {
-      version: '0.1.0',
+      version: '0.6.0',
       pools: [
         {
           name: 'p0',

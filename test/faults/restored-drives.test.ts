@@ -27,7 +27,7 @@ test('drives that too few current ones could rebuild are refused until the admin
     const client = stack.adopt(first.client(), (used) => used.destroy());
     if (Body === 'old') await client.send(new CreateBucketCommand({ Bucket: object.Bucket }));
     await client.send(new PutObjectCommand({ ...object, Body }));
-    for (const node of nodes) await until(async () => ((await node.admin('/v1/heal')) as HealView).whole, 'the drive to be whole');
+    for (const node of nodes) await until(async () => ((await node.admin('/v1/heal')) as HealView).fullyRedundant, 'the drive to be whole');
     // A snapshot from the last second is not recognized.
     await sleep(2000);
     await Promise.all(nodes.map((node) => node.end('SIGINT')));

@@ -7,7 +7,7 @@ import type { FaultCluster } from './fault-cluster.ts';
 const STALL_TIMEOUT_MS = 120_000;
 
 const isWhole = (view: HealView): boolean =>
-  view.whole && view.hintsHeld === 0 && view.drives.every((drive) => drive.hintsWaiting + drive.damagedWaiting === 0);
+  view.fullyRedundant && view.hintsHeld === 0 && view.drives.every((drive) => drive.hintsWaiting + drive.damagedWaiting === 0);
 
 /** Waits until every drive is fully redundant and no node holds hints; returns the last status of each node. */
 export async function waitWhole(on: FaultCluster): Promise<readonly HealView[]> {

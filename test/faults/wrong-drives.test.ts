@@ -68,7 +68,7 @@ async function readAll(prefix = ''): Promise<void> {
 async function assertRefused(node: number, options: { readonly says: RegExp; readonly config?: NodeConfig }): Promise<void> {
   const refused = start(node, options.config ?? (configs[node] as NodeConfig));
   await until(async () => options.says.test(refused.log), `${options.says} in the log:\n${refused.log}`);
-  const reply = await fetch(`http://${refused.config.listen.admin}/wholez`).catch(() => undefined);
+  const reply = await fetch(`http://${refused.config.listen.admin}/redundancyz`).catch(() => undefined);
   assert.notEqual(reply?.status, 200, 'it says that it is whole');
   await put(`while-refused/${stored.size}`);
   await readAll();
@@ -217,7 +217,10 @@ test('a drive restored from an older copy is healed, and then covers for the oth
   renameSync(copy, driveOf(3));
   await startAndJoin(3);
   await readAll();
-  await until(async () => ((await running.get(3)?.admin('/v1/heal')) as HealView | undefined)?.whole === true, 'the copy to be whole');
+  await until(
+    async () => ((await running.get(3)?.admin('/v1/heal')) as HealView | undefined)?.fullyRedundant === true,
+    'the copy to be whole',
+  );
   await stop(1);
   await stop(2);
   await readAll();

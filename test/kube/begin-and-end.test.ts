@@ -14,7 +14,7 @@ import type { Service } from './service.ts';
 const KEYS = { accessKey: 'AKIABEGINBEGINBEGIN1', secretKey: 'begin-secret-begin-secret-begin-secret-1' };
 
 const spec = (change: object = {}): object => ({
-  version: '0.1.0',
+  version: '0.6.0',
   pools: FOUR_NODE_POOLS,
   io: { memory: '128Mi', cores: 1 },
   credentials: { root: [{ secretRef: { name: 'root-keys' } }] },

@@ -13,7 +13,7 @@ import { condition, type KubeCluster, storagePods, storagePodUids } from './kube
 const USER = 1000;
 
 function spec(service: object): object {
-  return { version: '0.1.0', pools: FOUR_NODE_POOLS, io: { memory: '128Mi', cores: 1 }, pod: { runAsUser: USER }, service };
+  return { version: '0.6.0', pools: FOUR_NODE_POOLS, io: { memory: '128Mi', cores: 1 }, pod: { runAsUser: USER }, service };
 }
 
 describe('a cluster among jobs', () => {

@@ -34,7 +34,7 @@ type Change = { readonly roots: readonly ('old' | 'new')[]; readonly repository?
 
 function spec(change: Change): object {
   return {
-    version: '0.1.0',
+    version: '0.6.0',
     image: { repository: change.repository ?? 'openlake/node' },
     pools: FOUR_NODE_POOLS,
     io: { memory: '128Mi', cores: 1 },

@@ -8,7 +8,7 @@ import { FOUR_NODE_POOLS, startFourNodes } from './four-nodes.ts';
 import { allMembersServe, type KubeCluster } from './kube-cluster.ts';
 import { proxyService } from './kubelet/service-proxy.ts';
 
-const spec = (console: object): object => ({ version: '0.1.0', pools: FOUR_NODE_POOLS, io: { memory: '128Mi', cores: 1 }, console });
+const spec = (console: object): object => ({ version: '0.6.0', pools: FOUR_NODE_POOLS, io: { memory: '128Mi', cores: 1 }, console });
 
 describe('the console on Kubernetes', () => {
   let cluster: KubeCluster;

@@ -9,7 +9,7 @@ import type { Service } from './service.ts';
 async function startWith(pools: readonly object[]): Promise<{ readonly cluster: KubeCluster; readonly operator: Service }> {
   const cluster = await startFourNodes();
   const operator = await cluster.startOperator();
-  await cluster.apply({ version: '0.1.0', pools, io: { memory: '128Mi', cores: 1 } });
+  await cluster.apply({ version: '0.6.0', pools, io: { memory: '128Mi', cores: 1 } });
   await cluster.waitFor('the cluster to be Ready', (status) => condition(status, 'Ready').status === 'True');
   return { cluster, operator };
 }

@@ -59,7 +59,7 @@ function podOfOneNode(ports: { readonly s3: number; readonly peer: number; reado
     kind: 'OpenLakeCluster',
     metadata: { name: 'image' },
     spec: {
-      version: '0.1.0',
+      version: '0.6.0',
       pools: [
         {
           name: 'p0',

@@ -18,7 +18,7 @@ test('a tenant links within allow, is refused outside it, and a withdrawn rule s
   const declare = (allow: readonly object[]): Promise<void> => {
     const remotes = [{ name: 'origin', endpoint: origin.endpoint, credentials: { secretRef: { name: 'origin' } }, allow }];
     const io = { memory: '128Mi', cores: 1 };
-    return cluster.apply({ version: '0.1.0', pools: FOUR_NODE_POOLS, io, allowedNamespaces: { from: 'All' }, remotes });
+    return cluster.apply({ version: '0.6.0', pools: FOUR_NODE_POOLS, io, allowedNamespaces: { from: 'All' }, remotes });
   };
   const apply = async (kind: string, name: string, spec: object): Promise<void> => {
     const clusterRef = { name: 'minimal', namespace: cluster.namespace };

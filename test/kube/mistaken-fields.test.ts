@@ -9,7 +9,7 @@ const VALUES = { string: 'tmp/', boolean: true, object: { prefix: 'tmp/' }, stri
 const REMOTE = { name: 'origin', provider: 'AWS', credentials: { anonymous: true } };
 const TENANT = { version: 'v1alpha2', spec: { clusterRef: { name: 'lake' } } };
 const RESOURCES = [
-  { kind: 'OpenLakeCluster', version: 'v1alpha1', spec: { version: '0.5.0', pools: FOUR_NODE_POOLS }, mistakes: clusterMistakes },
+  { kind: 'OpenLakeCluster', version: 'v1alpha1', spec: { version: '0.6.0', pools: FOUR_NODE_POOLS }, mistakes: clusterMistakes },
   { kind: 'OpenLakeBucket', ...TENANT, mistakes: bucketMistakes },
   { kind: 'OpenLakeUser', ...TENANT, mistakes: userMistakes },
 ];

@@ -18,7 +18,7 @@ import { createLoad, type VerifiedLoad } from './verified-load.ts';
 const KEYS = { accessKey: 'AKIAODDODDODDODDODD1', secretKey: 'odd-secret-odd-secret-odd-secret-odd-sec' };
 
 const spec = (repository: string, memory = '128Mi'): object => ({
-  version: '0.1.0',
+  version: '0.6.0',
   image: { repository },
   pools: [
     {
@@ -89,7 +89,7 @@ describe('odd orders', () => {
     const status = await cluster.waitFor('the image to be missed', (seen) =>
       (seen.members ?? []).every(({ state, message = '' }) => state === 'Failed' && message.includes('ImagePullBackOff')),
     );
-    assert.match(status.members?.[0]?.message ?? '', /Back-off pulling image "openlake\/no-such-image:0.1.0"/);
+    assert.match(status.members?.[0]?.message ?? '', /Back-off pulling image "openlake\/no-such-image:0.6.0"/);
     await cluster.apply(spec('openlake/node'));
     const good = await settle();
     assert.deepEqual(
@@ -219,7 +219,7 @@ describe('odd orders', () => {
     const nodes = { count: 1, gpu: 'Ignore', rdma: 'Ignore', selector: { matchLabels: { spare: 'yes' } } };
     const pools = ['p', 'q'].map((first) => ({ name: `${first}${'o'.repeat(18)}l`, nodes, drives, erasure: { setSize: 2, parity: 1 } }));
     const long = {
-      version: '0.1.0',
+      version: '0.6.0',
       io: { memory: '128Mi', cores: 1 },
       pools,
       update: { minReadySeconds: 0 },

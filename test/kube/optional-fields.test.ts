@@ -120,7 +120,7 @@ test('a cluster has its former children after each field has come and gone', asy
     kind: 'OpenLakeCluster',
     name: 'minimal',
     schema: SpecSchema as Schema,
-    base: { version: '0.3.0', pools: FOUR_NODE_POOLS },
+    base: { version: '0.6.0', pools: FOUR_NODE_POOLS },
   };
   await addAndRemove(cluster, subject, {});
   await cluster.waitFor('the pods to be refused', (status) => condition(status, 'Stalled').reason === 'PodRefused');

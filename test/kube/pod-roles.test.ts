@@ -29,7 +29,7 @@ test('a pod reads by the token of its ServiceAccount', async () => {
   );
   await cluster.startOperator();
   const credentials = { root: [{ secretRef: { name: 'root-keys' } }] };
-  await cluster.apply({ version: '0.1.0', pools: FOUR_NODE_POOLS, io: { memory: '128Mi', cores: 1 }, credentials });
+  await cluster.apply({ version: '0.6.0', pools: FOUR_NODE_POOLS, io: { memory: '128Mi', cores: 1 }, credentials });
   await cluster.waitFor('all members to serve', allMembersServe);
 
   const node = { listen: { s3: `${cluster.nodes[0]?.address}:9000` }, cluster: { region: 'us-east-1' }, credentials: [KEYS] };

@@ -6,7 +6,7 @@ import { FOUR_NODE_POOLS, startFourNodes } from './four-nodes.ts';
 import { allMembersServe, condition, storagePodUids } from './kube-cluster.ts';
 
 const spec = {
-  version: '0.1.0',
+  version: '0.6.0',
   pools: FOUR_NODE_POOLS,
   io: { memory: '128Mi', cores: 1 },
   console: { ingress: { host: 'console.example.com', s3Host: 's3.example.com' } },

@@ -7,7 +7,7 @@ import { condition, type KubeCluster } from './kube-cluster.ts';
 
 function spec(env: readonly { readonly name: string; readonly value: string }[]): object {
   return {
-    version: '0.1.0',
+    version: '0.6.0',
     pools: FOUR_NODE_POOLS,
     io: { memory: '128Mi', cores: 1 },
     update: { maxUnavailable: '50%', minReadySeconds: 0, progressDeadlineSeconds: 10 },

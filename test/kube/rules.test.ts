@@ -22,7 +22,7 @@ function resource(change: Change = {}): {
   spec: unknown;
 } {
   const spec = {
-    version: '0.1.0',
+    version: '0.6.0',
     pools: [
       {
         name: 'p0',
@@ -204,7 +204,7 @@ describe('rules for what earlier releases admitted', () => {
     await waitUntil('the CRD without the rules', async () => (await create(collection(namespace))) === 201);
     await setRules(current['x-kubernetes-validations']);
     await waitUntil('the CRD with the rules', async () => (await create(`${collection(namespace)}?dryRun=All`)) === 422);
-    await patch({ version: '0.2.0' });
+    await patch({ version: '0.6.1' });
     await patch({ allowedNamespaces: { from: 'Same' } });
     await assert.rejects(patch({ allowedNamespaces: { from: 'Selector' } }), /expected a selector/);
   });

@@ -18,7 +18,7 @@ test('the Service and its EndpointSlice exist while a storage network is named',
   const slice = `/apis/discovery.k8s.io/v1/namespaces/${cluster.namespace}/endpointslices/minimal-storage`;
   const statuses = async (): Promise<string> =>
     `${(await admin.request('GET', service)).status} ${(await admin.request('GET', slice)).status}`;
-  const spec = { version: '0.4.0', pools: FOUR_NODE_POOLS };
+  const spec = { version: '0.6.0', pools: FOUR_NODE_POOLS };
   await cluster.startOperator();
   await cluster.apply({ ...spec, network: { storageNetworks: ['10.2.0.0/16'] } });
   await cluster.waitUntil('both to exist', async () => (await statuses()) === '200 200');

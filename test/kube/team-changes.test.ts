@@ -14,7 +14,7 @@ import { allMembersServe, type Credentials, condition, type KubeCluster, storage
 import { createLoad, type VerifiedLoad } from './verified-load.ts';
 
 const allowedNamespaces = { from: 'Selector', selector: { matchLabels: { team: 'red' } } };
-const SPEC = { version: '0.1.0', pools: FOUR_NODE_POOLS, io: { memory: '128Mi', cores: 1 }, allowedNamespaces };
+const SPEC = { version: '0.6.0', pools: FOUR_NODE_POOLS, io: { memory: '128Mi', cores: 1 }, allowedNamespaces };
 const READ_WRITE = { name: 'data', access: 'ReadWrite' };
 
 const allowIf = (Condition: unknown) => ({
@@ -105,7 +105,7 @@ describe('changes to a cluster with a team', () => {
 
   test('a lifecycle rule with a misplaced prefix stops deleting, and the rest of the apply takes effect', async () => {
     const [expiration, logs] = [{ days: 7 }, { filter: { prefix: 'logs/' }, expiration: { days: 1 } }];
-    // As an API server with the CRD of 0.5.0 has stored it.
+    // As an API server with an earlier CRD has stored it.
     await apply(data, { lifecycle: [{ expiration }, logs] }, 'InForce');
     await apply(trainer, { buckets: [READ_WRITE] }, 'InForce');
     assert.deepEqual([await lifecycleRules(), await mayList()], [['rule-1 ', 'rule-2 logs/'], true]);

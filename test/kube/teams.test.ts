@@ -53,7 +53,7 @@ describe('a team', () => {
 
   before(async () => {
     cluster = await startFourNodes();
-    await cluster.apply({ version: '0.1.0', pools: FOUR_NODE_POOLS, io: { memory: '128Mi', cores: 1 } });
+    await cluster.apply({ version: '0.6.0', pools: FOUR_NODE_POOLS, io: { memory: '128Mi', cores: 1 } });
   });
   after(async () => {
     client?.destroy();

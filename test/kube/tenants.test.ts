@@ -12,7 +12,7 @@ import { CheckedBucket, describeCache, MIB, keysOf as numberedKeys, sendersTo } 
 import { FOUR_NODE_POOLS, startFourNodes } from './four-nodes.ts';
 import { type Credentials, condition, type KubeCluster } from './kube-cluster.ts';
 
-const SPEC = { version: '0.1.0', pools: FOUR_NODE_POOLS, io: { memory: '128Mi', cores: 1 } };
+const SPEC = { version: '0.6.0', pools: FOUR_NODE_POOLS, io: { memory: '128Mi', cores: 1 } };
 
 /** Open to the namespaces of teams. */
 const OPEN_SPEC = {

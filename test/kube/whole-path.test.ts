@@ -32,7 +32,7 @@ const endpoint = (index: number): string => `http://${cluster.nodes[index]?.addr
 
 function spec(change: object = {}): object {
   return {
-    version: '0.1.0',
+    version: '0.6.0',
     pools: FOUR_NODE_POOLS,
     io: { memory: '128Mi', cores: 1 },
     credentials: { root: [{ secretRef: { name: 'root-keys' } }] },

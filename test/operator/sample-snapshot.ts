@@ -134,15 +134,15 @@ export function answersOf(
   });
   for (const member of status.members ?? []) {
     if (from.away.has(member.id)) continue;
-    const heal = from.healing?.has(member.id) === true ? 'Healing' : 'Whole';
+    const redundancy = from.healing?.has(member.id) === true ? 'Healing' : 'Redundant';
     const sets: NodeView['sets'] = seen.map((set) =>
       set.slots.some(({ nodeId }) => nodeId === member.id)
-        ? { ...set, slots: set.slots.map((slot) => (slot.nodeId === member.id ? { ...slot, heal } : slot)) }
+        ? { ...set, slots: set.slots.map((slot) => (slot.nodeId === member.id ? { ...slot, redundancy } : slot)) }
         : set,
     );
     const info: InfoView = {
       node: { id: member.id, name: member.nodeName },
-      version: '0.1.0',
+      version: '0.6.0',
       engine: { kind: 'uring', reason: '' },
       rdma: { loaded: false, reason: '', devices: [], declined: [], frames: [] },
       cores: 1,

@@ -1,6 +1,6 @@
 {{- /*
 Refuses to rename the operator's ServiceAccount while that would lock out a team. Its keys survive only if the running operator has
-recorded its RoleBinding (operator/tenants/recorded-bindings.ts), which 0.5.0 does not. Renders nothing.
+recorded its RoleBinding (operator/tenants/recorded-bindings.ts). Renders nothing.
 
 A refused lookup fails the upgrade. So without a rename, this reads only the chart's own Deployment, as Helm does anyway.
 Where the chart is rendered without a cluster, as by Argo CD, it checks nothing.
@@ -50,7 +50,7 @@ Where the chart is rendered without a cluster, as by Argo CD, it checks nothing.
 
 {{- if $endangered }}
 {{- $hazard := printf "Renaming the operator's ServiceAccount from %s to %s would lock out the users of these namespaces: %s" $previous $next (join ", " $endangered) }}
-{{- $cause := "The running operator has not recorded their RoleBindings, as 0.5.0 does not" }}
+{{- $cause := "The running operator has not recorded their RoleBindings yet" }}
 {{- $remedy := printf "Upgrade without the rename first, and rename once the new operator runs. Or first add the ServiceAccount %s to the subjects of those RoleBindings" $next }}
 {{- fail (printf "%s. %s. %s." $hazard $cause $remedy) }}
 {{- end }}

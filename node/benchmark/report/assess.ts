@@ -108,9 +108,7 @@ function coreWarnings(measurements: readonly Measurement[], rows: readonly Row[]
       .filter(({ saturatedCores, limit }) => saturatedCores.length > 0 && limit.resource !== 'data plane threads')
       .map((row) => `Also saturated in ${TITLES[row.workload]} over ${row.transport}: ${describeCores(row.saturatedCores)}.`),
     ...(names.length > 0
-      ? [
-          `A saturated core can go unnoticed on ${firstFew(names)}: earlier releases, and systems other than Linux, report only the sum of all cores.`,
-        ]
+      ? [`A saturated core can go unnoticed on ${firstFew(names)}: systems other than Linux report only the sum of all cores.`]
       : []),
   ];
 }

@@ -9,9 +9,6 @@ import { pageOf, pageParameters } from '../pages.ts';
 import { arn, holderName, policyPath, required, withDefault } from '../parameters.ts';
 import { QUOTAS } from '../quotas.ts';
 
-/** Nodes below cluster version 3 do not know these policies, and would drop their permissions. */
-const SINCE_VERSION_3 = ['arn:aws:iam::aws:policy/IAMReadOnlyAccess', 'arn:aws:iam::aws:policy/OpenLakeClusterReadOnlyAccess'];
-
 export const attachedPolicies = [...operationsOn('users'), ...operationsOn('groups'), ...operationsOn('roles')];
 
 function operationsOn(kind: HolderKind): readonly Operation[] {
@@ -26,9 +23,6 @@ function operationsOn(kind: HolderKind): readonly Operation[] {
         const { id, attached }: Holder = findHolder(context.identities, kind, holder);
         const policy = findPolicy(context, PolicyArn);
         if (attached.includes(policy.id)) return {};
-        if (context.clusterVersion < 3 && SINCE_VERSION_3.includes(PolicyArn)) {
-          throw new IamError('PolicyNotAttachable', `${PolicyArn} can be attached once all nodes are upgraded.`);
-        }
         const quota = QUOTAS[`AttachedPoliciesPer${word}Quota`];
         if (attached.length >= quota) throw limitExceeded(`PoliciesPer${word}`, quota);
         return { identities: withPolicies(context.identities, kind, { id, attached: [...attached, policy.id] }) };

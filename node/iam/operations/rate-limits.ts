@@ -32,8 +32,6 @@ function operationsOn(kind: Kind): readonly Operation[] {
         const limit = { requestsPerSecond: input.RequestsPerSecond, bytesPerSecond: input.BytesPerSecond };
         if (!rates.isLimited(limit))
           throw new IamError('MissingParameter', 'The request must contain RequestsPerSecond, BytesPerSecond or both.');
-        // The code with which the older nodes themselves refuse the request.
-        if (context.clusterVersion < rates.RATE_LIMITS_VERSION) throw new IamError('InvalidAction', rates.NO_RATE_LIMIT_SUPPORT);
         return change(kind, { name: input.name, source: input.Source, limit }, context);
       },
     }),

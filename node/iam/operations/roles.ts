@@ -43,7 +43,7 @@ export const roles = [
       Tags: tags,
     },
     run: (input, context) => {
-      const { identities, clusterVersion, nowMs, fresh } = context;
+      const { identities, nowMs, fresh } = context;
       const trust = readTrust(input.AssumeRolePolicyDocument, context);
       requireFree(identities, 'roles', input.RoleName);
       const entity = { id: `AROA${fresh.letters}`, name: input.RoleName, path: input.Path, createdMs: nowMs };
@@ -55,7 +55,7 @@ export const roles = [
         tags: Tags,
         description: Description,
         ...trust,
-        ...legacyFields(clusterVersion),
+        ...legacyFields(),
         sessionSeconds: MaxSessionDuration,
       };
       return {
@@ -125,10 +125,6 @@ function readTrust(trust: string, context: Context): Pick<Role, 'trust' | 'trust
   const { account } = context;
   const statements = readDocument(() => readTrustPolicy(trust));
   if (lengthOf([trust]) > MAX_BYTES) throw limitExceeded('ACLSizePerRole', MAX_BYTES);
-  const tagKey = statements.flatMap(({ conditions }) => conditions).find(({ key }) => /^(aws|iam):ResourceTag\//i.test(key))?.key;
-  if (tagKey !== undefined && context.clusterVersion < 3) {
-    throw new IamError('MalformedPolicyDocument', `The condition key ${tagKey} is not available until all nodes are upgraded.`);
-  }
   const principals = statements.flatMap(({ names }) => names.filter(({ kind }) => kind === 'AWS').map(({ name }) => name));
   const bindings = principals
     .filter((principal) => !['*', account, rootArn(account)].includes(principal))

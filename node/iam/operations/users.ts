@@ -16,10 +16,10 @@ export const users = [
     name: 'CreateUser',
     subject: 'user',
     parameters: { UserName: required(newName), Path: withDefault(path, '/'), Tags: tags },
-    run: ({ UserName: name, Path, Tags }, { identities, account, clusterVersion, nowMs, fresh }) => {
+    run: ({ UserName: name, Path, Tags }, { identities, account, nowMs, fresh }) => {
       requireFree(identities, 'users', name);
       const holder = { id: `AIDA${fresh.letters}`, name, path: Path, createdMs: nowMs, inline: [], attached: [] };
-      const user: User = { ...holder, ...legacyFields(clusterVersion), tags: Tags, keys: [], groups: [] };
+      const user: User = { ...holder, ...legacyFields(), tags: Tags, keys: [], groups: [] };
       return {
         identities: withEntity(identities, 'users', user),
         result: { User: { ...userContent(account, user), ...tagsContent(Tags) } },
@@ -51,11 +51,11 @@ export const users = [
     name: 'UpdateUser',
     subject: 'user',
     parameters: { UserName: demanded(anyName), NewUserName: optional(newName), NewPath: optional(path) },
-    run: ({ UserName, NewUserName, NewPath }, { identities, clusterVersion }) => {
+    run: ({ UserName, NewUserName, NewPath }, { identities }) => {
       const user = findUser(identities, UserName);
       const name = NewUserName ?? user.name;
       if (name.toLowerCase() !== user.name.toLowerCase()) requireFree(identities, 'users', name);
-      const renamed = { ...user, ...legacyFields(clusterVersion, user), name, path: NewPath ?? user.path };
+      const renamed = { ...user, ...legacyFields(user), name, path: NewPath ?? user.path };
       return { identities: withEntity(identities, 'users', renamed) };
     },
   }),

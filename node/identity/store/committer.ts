@@ -4,10 +4,10 @@ import { EngineError, unless } from '../../engine/errors.ts';
 import { currentRequesters, onBehalfOf, type Requester } from '../../engine/requester.ts';
 import { type Difference, differences, type Identities } from '../identities.ts';
 import { recordsOf } from '../signers.ts';
-import { IdentitiesFullError, isAddition, isSmall, requireCapacity } from './capacity.ts';
+import { IdentitiesFullError, isSmall, requireCapacity } from './capacity.ts';
 import { checkpoint, migrate } from './checkpoints.ts';
 import { conflict, type HiddenSettings } from './hidden-settings.ts';
-import { encodeDocument, mergeTasks, type State } from './legacy-document.ts';
+import type { State } from './legacy-document.ts';
 import { emptyLayout, logEntries } from './pages.ts';
 import type { Records } from './records.ts';
 import type { Replica, Snapshot } from './replica.ts';
@@ -22,13 +22,14 @@ const MAX_ATTEMPTS = 100;
 const MAX_MIGRATIONS = 3;
 const NO_PAGES = { ...emptyLayout, root: { change: 0, pages: [], log: [], tasks: [] } };
 
+type PagedSnapshot = Snapshot & Required<Pick<Snapshot, 'paging'>>;
+
 /** Pure, and does not throw: it runs again after each conflict. */
 export type Edit = (identities: Identities) => Identities;
 
 export type Commit = {
   /** Includes the edit, and perhaps later ones. */
   readonly state: State;
-  readonly isLegacy: boolean;
   /** What this edit changed. */
   readonly differences: readonly Difference[];
 };
@@ -102,7 +103,6 @@ export class Committer {
     const prepared = new Set<string>();
     for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt += 1) {
       const snapshot = await this.#housekeep();
-      const isLegacy = snapshot.paging === undefined;
       let after = snapshot.identities;
       const own = batch.map(({ edit }) => {
         const before = after;
@@ -115,40 +115,41 @@ export class Committer {
         changed.length > 0 || (batch.some(({ edit }) => edit === undefined) && this.#parts.runner.hasProgress(snapshot.tasks));
       const { state, text } = isWanted ? this.#encode(snapshot, transition) : { state: snapshot, text: undefined };
       if (text !== undefined && text !== snapshot.stored?.text) {
-        await this.#prepare(batch, own, { prepared, isLegacy });
+        await this.#prepare(batch, own, prepared);
         if (!(await this.#writer.replace(snapshot.stored?.etag, { text, change: state.change }))) continue;
       }
-      for (const [index, { resolve }] of batch.entries()) resolve({ state, isLegacy, differences: own[index] ?? [] });
+      for (const [index, { resolve }] of batch.entries()) resolve({ state, differences: own[index] ?? [] });
       return;
     }
     throw conflict();
   }
 
-  /** The current snapshot, after a migration or a checkpoint that is due. If that fails, changes go on without it. */
-  async #housekeep(): Promise<Snapshot> {
-    const { settings, replica } = this.#parts;
-    let snapshot = await replica.read();
-    if (snapshot.stored === undefined) return (await settings.mayUsePages()) ? { ...snapshot, paging: NO_PAGES } : snapshot;
-    // A legacy write after a lost race would in turn fail the migration on another node.
-    for (let attempt = 0; attempt < MAX_MIGRATIONS && snapshot.paging === undefined && (await settings.mayUsePages()); attempt += 1) {
-      if ((await unless('any', migrate(settings, snapshot))) === undefined) return snapshot;
-      snapshot = await replica.read();
-    }
-    if (snapshot.paging === undefined || !needsCheckpoint(snapshot.paging.root, this.#checkpoint)) return snapshot;
+  /** The current snapshot, after a checkpoint that is due. If that fails, changes go on without it. */
+  async #housekeep(): Promise<PagedSnapshot> {
+    const snapshot = await this.#readMigrated();
+    if (!needsCheckpoint(snapshot.paging.root, this.#checkpoint)) return snapshot;
     const { change } = snapshot;
-    const done = checkpoint(settings, snapshot, this.#checkpoint).then(() => change);
+    const done = checkpoint(this.#parts.settings, snapshot, this.#checkpoint).then(() => change);
     this.#checkpoint = (await unless('any', done)) ?? this.#checkpoint;
-    return await replica.read();
+    return await this.#readMigrated();
+  }
+
+  /** Only pages are written, so a change fails for as long as a legacy document cannot be migrated. */
+  async #readMigrated(): Promise<PagedSnapshot> {
+    const { settings, replica } = this.#parts;
+    for (let attempt = 0; attempt <= MAX_MIGRATIONS; attempt += 1) {
+      const snapshot = await replica.read();
+      const paging = snapshot.stored === undefined ? NO_PAGES : snapshot.paging;
+      if (paging !== undefined) return { ...snapshot, paging };
+      await migrate(settings, snapshot);
+    }
+    throw conflict();
   }
 
   /** Throws IdentitiesFullError. */
-  #encode({ paging, tasks: pending }: Snapshot, transition: Transition): { readonly state: State; readonly text: string } {
+  #encode({ paging, tasks: pending }: PagedSnapshot, transition: Transition): { readonly state: State; readonly text: string } {
     const { change, after: identities, differences: changed } = transition;
     const state = { change, identities, tasks: withTasksOf(this.#parts.runner.withProgress(pending), transition) };
-    if (paging === undefined) {
-      const merged = { ...state, tasks: mergeTasks(state) };
-      return { state: merged, text: encodeDocument(merged, { isAddition: changed.some(isAddition) }) };
-    }
     const { entries, sizes } = logEntries(paging, changed, change);
     const bytes = sizes.reduce((sum, size) => sum + size, 0);
     requireCapacity(changed, bytes, this.#parts.limitBytes);
@@ -159,15 +160,11 @@ export class Committer {
   }
 
   /** `own`: the differences of each request. Throws UnpreparedError. */
-  async #prepare(
-    batch: readonly Request[],
-    own: readonly (readonly Difference[])[],
-    options: { readonly prepared: Set<string>; readonly isLegacy: boolean },
-  ): Promise<void> {
+  async #prepare(batch: readonly Request[], own: readonly (readonly Difference[])[], prepared: Set<string>): Promise<void> {
     const prepare = async (name: string): Promise<void> => {
-      if (options.prepared.has(name)) return;
-      await this.#parts.records.prepare(name, options);
-      options.prepared.add(name);
+      if (prepared.has(name)) return;
+      await this.#parts.records.prepare(name);
+      prepared.add(name);
     };
     const reasons = new Map<Request, unknown>();
     await Promise.all(

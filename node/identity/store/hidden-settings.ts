@@ -1,5 +1,5 @@
 /** Compare-and-swap on the settings of hidden buckets, in which everything about identities is stored. */
-import { deflateRawSync, inflateRawSync, type ZlibOptions } from 'node:zlib';
+import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { EngineError, LOST_RACE, unless } from '../../engine/errors.ts';
 import type { BucketSettings, Primitives } from '../../engine/primitives.ts';
 
@@ -12,7 +12,7 @@ const PAGE_BUCKETS = 1000;
 
 export type StorePrimitives = Pick<
   Primitives,
-  'clusterVersion' | 'createBucket' | 'deleteBucket' | 'listBuckets' | 'readBucketSettings' | 'writeBucketSettings'
+  'createBucket' | 'deleteBucket' | 'listBuckets' | 'readBucketSettings' | 'writeBucketSettings'
 >;
 
 /** `bucket` is the name without the hidden prefix. */
@@ -23,11 +23,6 @@ export class HiddenSettings {
 
   constructor(primitives: StorePrimitives) {
     this.#primitives = primitives;
-  }
-
-  /** False while nodes of cluster version 2, which know only the single documents, may still be serving. */
-  async mayUsePages(): Promise<boolean> {
-    return (await this.#primitives.clusterVersion()) >= 3;
   }
 
   async read({ bucket, setting }: Place, { isApplied = false } = {}): Promise<BucketSettings | undefined> {
@@ -89,8 +84,8 @@ export function conflict(): EngineError {
 }
 
 /** JSON, deflated, in Base64. */
-export function pack(value: unknown, options: ZlibOptions = {}): string {
-  return deflateRawSync(JSON.stringify(value), options).toString('base64');
+export function pack(value: unknown): string {
+  return deflateRawSync(JSON.stringify(value)).toString('base64');
 }
 
 export function unpack(text: string): unknown {

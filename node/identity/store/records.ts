@@ -30,13 +30,10 @@ export class Records {
 
   /**
    * Creates the bucket of a new key or role before its change is committed: later writers create none. If the change then fails, the bucket
-   * grants nothing. Older nodes also expect an empty record in it.
+   * grants nothing.
    */
-  async prepare(name: string, { isLegacy }: { readonly isLegacy: boolean }): Promise<void> {
-    await this.#turns.run(async () => {
-      await this.#settings.createBucket(name);
-      if (isLegacy) await this.#settings.replace(placeOf(name), undefined, signerText(0, undefined));
-    });
+  async prepare(name: string): Promise<void> {
+    await this.#turns.run(() => this.#settings.createBucket(name));
   }
 
   /** When this resolves, every node enforces a record that derives from the change `needed` or a later one. `state` includes that change. */

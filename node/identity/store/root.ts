@@ -10,7 +10,7 @@ import type { Task } from './tasks.ts';
 /** The root takes the place of the legacy document, so that one write completes the migration. */
 export const ROOT: Place = { bucket: 'identities', setting: 'identities' };
 
-/** As Base64 this begins a deflate block of the reserved type 3. So older nodes fail to read the root, and never overwrite it. */
+/** As Base64 this begins a deflate block of the reserved type 3. So no legacy document begins with it. */
 const MAGIC = '/v3/';
 
 /** An entity as the change `change` left it. `bytes`: the length of its JSON. */

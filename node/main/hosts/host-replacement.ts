@@ -83,7 +83,7 @@ export async function whySuccessorWaits(
   if (incarnation === 0) return undefined;
   if (!isAccepted(config.node, answers))
     return `no other host has applied incarnation ${incarnation} of this one: their logs give the reason`;
-  // A host that started with the new file, or that runs an earlier release, has applied it without asking.
+  // A host that started with the new file has applied it without asking.
   return whyUnsafe(await askHostsForSets(config, formed.layout), id, wishes);
 }
 

@@ -50,8 +50,6 @@ function withoutHold({ name, state }: LayoutDecision['pools'][number]): LayoutDe
 export async function askReports(config: NodeConfig): Promise<NodeReport[]> {
   const reports = config.nodes.map(async (host): Promise<NodeReport[]> => {
     const { status, text } = await askRoute(config, host, '/v1/rebalance');
-    // A release without this route.
-    if (status === 404) return [{ node: host.id, epoch: 1, clusterVersion: 2, sets: [], drives: [] }];
     const view = status === 200 ? readView(RebalanceView, text) : undefined;
     return view?.node === host.id ? [view] : [];
   });

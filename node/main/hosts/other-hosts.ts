@@ -2,7 +2,6 @@
 import type { Type } from 'typebox';
 import { askNode, type Member as Host, type NodeReply } from '../../admin/ask-node.ts';
 import { askSets } from '../../admin/ask-sets.ts';
-import { isOldHostPresent } from '../../admin/old-hosts.ts';
 import { HostView } from '../../admin/schemas.ts';
 import { check, joinEndpoint } from '../../config/check.ts';
 import type { HostWishes } from '../../config/host/pools.ts';
@@ -14,9 +13,10 @@ import type { NodeConfig } from '../../config/schema.ts';
 import type { SetFacts } from '../../layout/health.ts';
 import type { Layout } from '../../layout/succession.ts';
 import { parseJson } from '../../text/json.ts';
+import { OLDEST_RELEASE } from '../../text/release.ts';
 
 const TIMEOUT_MS = 3_000;
-const REJECTION_CAUSES = 'it has other credentials, a wrong self_id, a clock that is over 15 minutes off, or an older release';
+const REJECTION_CAUSES = `it has other credentials, a wrong self_id, a clock that is over 15 minutes off, or a release before ${OLDEST_RELEASE}`;
 
 export type HostAnswer = {
   readonly id: number;
@@ -45,10 +45,10 @@ export function newestRecord(answers: readonly HostAnswer[]): HostRecord | undef
   return records.toSorted((left, right) => (right.layout?.epoch ?? 1) - (left.layout?.epoch ?? 1))[0];
 }
 
-/** The IDs of the hosts that are ready and have nothing to heal, slow or not. Uses the route that older hosts have too. */
+/** The IDs of the hosts that are ready and have nothing to heal, slow or not. */
 export async function redundantHosts(config: NodeConfig): Promise<ReadonlySet<number>> {
   const replies = await Promise.all(
-    config.nodes.map(async (host) => ({ id: host.id, ...(await askRoute(config, host, '/wholez?slow=ignore')) })),
+    config.nodes.map(async (host) => ({ id: host.id, ...(await askRoute(config, host, '/redundancyz?slow=ignore')) })),
   );
   return new Set(replies.filter(({ status }) => status === 200).map(({ id }) => id));
 }
@@ -76,11 +76,9 @@ export async function askHost(config: NodeConfig, host: Host, wishes: HostWishes
 /** Tries each token, because during a credential rotation the other host may list a different one first. */
 export async function askRoute(config: NodeConfig, member: Host, route: string): Promise<NodeReply> {
   const tokens = new Set([config.secrets.admin_token, ...config.credentials.slice(0, 2).map((each) => deriveSecrets(each).adminToken)]);
-  for (const sendsToken of isOldHostPresent() ? [false, true] : [false]) {
-    for (const token of tokens) {
-      const reply = await askNode(config, { member, route, token, sendsToken, timeoutMs: TIMEOUT_MS });
-      if (reply.status !== 401) return reply;
-    }
+  for (const token of tokens) {
+    const reply = await askNode(config, { member, route, token, timeoutMs: TIMEOUT_MS });
+    if (reply.status !== 401) return reply;
   }
   return { status: 401, text: '' };
 }

@@ -1,9 +1,7 @@
 /** Links a bucket if the request satisfies the rules besides its own permission. The data plane checks the bucket's state and the remote. */
 
-import { reasonElement } from '../../client/error-reasons.ts';
 import { splitEndpoint } from '../../config/check.ts';
 import { endpointOf, type RemoteConfig } from '../../config/remotes.ts';
-import { EngineError } from '../../engine/errors.ts';
 import { checkLink } from '../../remote/check-link.ts';
 import { imports, type Link, targetOf, uploads } from '../../text/link-options.ts';
 import { S3Error } from '../errors.ts';
@@ -12,9 +10,6 @@ import type { BucketRequest } from '../operation.ts';
 import type { ClusterNetwork, S3Service } from '../service.ts';
 import { firstDenial, s3Arn } from './authorization.ts';
 import type { Target } from './link-claims.ts';
-
-/** The cluster version that added linked buckets. The data plane refuses a link below it, but its error has no Reason. */
-const LINKS_VERSION = 4;
 
 /** A link acts on every object on the caller's behalf, so the caller needs these actions on all of them. Throws AccessDenied. */
 export function requireObjectActions({ bucket, principal, terms }: BucketRequest, actions: readonly string[]): void {
@@ -55,14 +50,9 @@ export async function linkIfAdmitted(
     throw new S3Error('InvalidBucketState', `${writer}, which overlaps ${targetOf(link)}. Only one link may write to a key.`);
   };
   const write = (): Promise<void> => primitives.linkBucket(bucket, link, { isForced });
-  const explain = async (error: unknown): Promise<never> => {
-    const isUnavailable = error instanceof EngineError && error.code === 'ServiceUnavailable';
-    if (!isUnavailable || (await primitives.clusterVersion()) >= LINKS_VERSION) throw error;
-    throw new S3Error(error.code, error.text, reasonElement('OlderNodes'));
-  };
-  if (!uploads(link)) return await checkLinks().then(write).catch(explain);
+  if (!uploads(link)) return await checkLinks().then(write);
   const target = { remote: link.remote, bucket: link.bucket, prefix: link.prefix };
-  await linkClaims.hold({ requestId, name: bucket, target }, { overlaps, checkLinks }, write).catch(explain);
+  await linkClaims.hold({ requestId, name: bucket, target }, { overlaps, checkLinks }, write);
 }
 
 /** Two remotes can name the same service, with different credentials. */

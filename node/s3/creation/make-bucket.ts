@@ -52,7 +52,7 @@ async function isCreatedBy(write: Promise<void>): Promise<boolean> {
 
 /** False if the bucket has lost its token meanwhile. */
 async function finish({ creator, settings }: Creation, pending: PendingCreation, primitives: Primitives): Promise<boolean> {
-  // Earlier releases take any recorded creator for a tenant.
+  // A bucket without a recorded creator is the root user's.
   if (creator !== 'root' && !(await primitives.addCreationSetting(pending, CREATOR_SETTING, creator))) return false;
   await settings?.write(pending);
   await primitives.endCreation(pending);

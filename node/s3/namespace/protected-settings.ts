@@ -6,7 +6,7 @@
  * made where operations write: they get primitives that refuse the change.
  */
 
-import { reasonElement, SET_BY_ADMINISTRATOR } from '../../client/error-reasons.ts';
+import { reasonElement } from '../../client/error-reasons.ts';
 import { RATE_LIMIT_SETTING } from '../../client/rate-limits.ts';
 import { isAllowed } from '../../engine/access.ts';
 import type { RawCache } from '../../engine/addon.ts';
@@ -213,7 +213,7 @@ async function admitDeletion(caller: Caller): Promise<void> {
 }
 
 function setByAdministrator(title: string, action: string): S3Error {
-  const message = `${SET_BY_ADMINISTRATOR} ${title} of this bucket, so only an administrator can ${action}.`;
+  const message = `An administrator has set the ${title} of this bucket, so only an administrator can ${action}.`;
   return new S3Error('AccessDenied', message, reasonElement('SetByAdministrator'));
 }
 

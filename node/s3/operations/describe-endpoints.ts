@@ -5,10 +5,6 @@ import { originOf } from '../objects/url.ts';
 import type { Operation } from '../operation.ts';
 import type { ClusterNetwork } from '../service.ts';
 
-/** Below it, a request may reach a node of the previous release, which has neither batches nor cache buckets. */
-const EXTENSIONS_CLUSTER_VERSION = 3;
-/** Below it, a node may hold shards without serving them to clients. */
-const DIRECT_CLUSTER_VERSION = 4;
 const WILDCARD_ADDRESSES: readonly string[] = ['0.0.0.0', '::'];
 /** With this header, a client tests whether its network carries large packets. The response then has more bytes than any jumbo frame. */
 const PADDING_HEADER = 'x-openlake-padding';
@@ -26,18 +22,14 @@ export const describeEndpoints = {
     const config = service.network?.();
     // libfabric is loaded for the first token, so only the configuration can rule out RDMA.
     const mayAcceptTokens = config !== undefined && config.network?.rdma !== 'off';
-    // A served folder has no drives to cache on.
-    const features = ['batch', 'exists', ...(config === undefined ? [] : ['cache'])];
-    const clusterVersion = await service.primitives.clusterVersion();
-    if (config !== undefined && clusterVersion >= DIRECT_CLUSTER_VERSION) {
-      features.push('etag', ...(servesOnMemberAddress(config) ? ['direct'] : []));
-    }
+    // A served folder has no drives and no shards.
+    const ofCluster = config === undefined ? [] : ['cache', 'etag', ...(servesOnMemberAddress(config) ? ['direct'] : [])];
     const description = {
       product: 'openlake',
       // The root user's canonical ID is that of the cluster.
       clusterId: service.owner.id,
-      clusterVersion,
-      features: clusterVersion >= EXTENSIONS_CLUSTER_VERSION ? features : [],
+      clusterVersion: await service.primitives.clusterVersion(),
+      features: ['batch', 'exists', ...ofCluster],
       nodes: nodeEndpoints(config, originOf(request)),
       ...(mayAcceptTokens ? { rdma: { quarantineMs: RDMA_QUARANTINE_MS, trustedNetworks: trustedNetworks(config) } } : {}),
     };

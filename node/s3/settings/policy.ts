@@ -1,13 +1,12 @@
 /** The bucket policy. The stored text has the user's document, and the compiled statements that the data plane evaluates. */
 import { nobody } from '../../identity/identities.ts';
-import { BINDING_VERSION, type Bindings, findPrincipal, type Person, withCurrentPrincipals } from '../../identity/people.ts';
+import { type Bindings, findPrincipal, type Person, withCurrentPrincipals } from '../../identity/people.ts';
 import { KEEP_DELETED_PRINCIPALS } from '../../names/namespace-protocol.ts';
 import { accountIdOf } from '../../policy/account-id.ts';
 import { readBucketPolicy } from '../../policy/bucket-policy.ts';
 import { PolicyError } from '../../policy/policy-error.ts';
 import type { Name, People } from '../../policy/principals.ts';
 import { isPublic } from '../../policy/public.ts';
-import { requireAllNodesEvaluate } from '../../policy/rolling-upgrade.ts';
 import { encodeStatements, type Statement, type Who } from '../../policy/statement.ts';
 import { escapedLines, hasLine, type Line } from '../../text/lines.ts';
 import { buildXml } from '../../xml/writer.ts';
@@ -93,8 +92,6 @@ async function readStatements(
   { owner, identities, primitives }: S3Service,
 ): Promise<{ readonly statements: readonly Statement[]; readonly people: ReadonlyMap<string, Bound> }> {
   const directory = { identities: (await identities?.read()) ?? nobody, account: accountIdOf(owner.id) };
-  // Older nodes would ignore a Deny for a session.
-  const knowsSessions = identities !== undefined && (await primitives.clusterVersion()) >= BINDING_VERSION;
   const people = new Map<string, Bound>();
   const current = query.has(KEEP_DELETED_PRINCIPALS) ? await primitives.readBucketSettings(bucket, SETTING) : undefined;
   const kept = boundIn(current?.text ?? '');
@@ -102,13 +99,12 @@ async function readStatements(
   const isOwners = ({ kind, name }: Name): boolean => kind === 'id' && name === accessKey && principal === 'root';
   const find: People['find'] = (name, spelled) => {
     if (isOwners(name)) return 'root';
-    const person = name.kind === 'session' && !knowsSessions ? undefined : (findPrincipal(directory, name) ?? kept.get(spelled));
+    const person = findPrincipal(directory, name) ?? kept.get(spelled);
     if (person !== undefined) people.set(spelled, person);
     return person?.who;
   };
   try {
     const statements = readBucketPolicy(source, { bucket, people: { ownerId: owner.id, account: directory.account, find } });
-    await requireAllNodesEvaluate(statements, () => primitives.clusterVersion());
     return { statements, people };
   } catch (error) {
     if (!(error instanceof PolicyError)) throw error;

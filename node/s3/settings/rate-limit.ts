@@ -2,14 +2,12 @@
  * The rate limit of a bucket, an extension of S3. The data plane enforces the stored text: a line `requests-per-second N`, a line
  * `bytes-per-second N`, or both.
  */
-import { reasonElement } from '../../client/error-reasons.ts';
 import { RATE_LIMIT_ROOT, RATE_LIMIT_SETTING } from '../../client/rate-limits.ts';
 import { verbatimLines } from '../../text/lines.ts';
 import * as rates from '../../text/rate-limit.ts';
-import { invalidArgument, malformedXml, S3Error } from '../errors.ts';
+import { invalidArgument, malformedXml } from '../errors.ts';
 import type { BucketRequest } from '../operation.ts';
 import { texts, xmlDocument } from '../request/xml-schema.ts';
-import type { S3Service } from '../service.ts';
 import { bucketSetting, deleteSetting, getSetting, putSetting } from './setting.ts';
 
 const DOCUMENT = xmlDocument(RATE_LIMIT_ROOT, texts('RequestsPerSecond', 'BytesPerSecond'));
@@ -24,7 +22,7 @@ export const rateLimit = bucketSetting(RATE_LIMIT_SETTING, {
   DELETE: { name: 'DeleteBucketRateLimit', action: 's3:PutBucketRateLimit', handler: deleteSetting(RATE_LIMIT_SETTING) },
 });
 
-async function toText({ body }: BucketRequest, { primitives }: S3Service): Promise<string> {
+async function toText({ body }: BucketRequest): Promise<string> {
   const document = DOCUMENT.parse(body);
   const rateOf = (element: string, read: (text: string) => number | undefined, expected: string): number | undefined => {
     const text = document.text(element)?.trim();
@@ -38,9 +36,6 @@ async function toText({ body }: BucketRequest, { primitives }: S3Service): Promi
     bytesPerSecond: rateOf('BytesPerSecond', rates.readByteRate, rates.BYTE_RATE_FORMS),
   };
   if (!rates.isLimited(limit)) throw malformedXml(`${RATE_LIMIT_ROOT} is empty, expected RequestsPerSecond, BytesPerSecond or both.`);
-  // The code with which the older nodes themselves refuse the request.
-  if ((await primitives.clusterVersion()) < rates.RATE_LIMITS_VERSION)
-    throw new S3Error('NotImplemented', rates.NO_RATE_LIMIT_SUPPORT, reasonElement('OlderNodes'));
   return verbatimLines.encode(...rates.rateLimitLines(limit));
 }
 

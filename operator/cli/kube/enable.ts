@@ -133,7 +133,7 @@ async function tenantBinding({ client, namespace }: Access, team: string): Promi
     return { apiVersion, kind, metadata: { name, namespace: team }, roleRef: { apiGroup: RBAC, kind: CLUSTER_ROLES.kind, name }, subjects };
   }
   throw new LocalError(
-    `The operator of namespace ${namespace} has no ClusterRole for teams: expected a chart newer than 0.4.0, with rbac.create. ` +
+    `The operator of namespace ${namespace} has no ClusterRole for teams: expected its chart to be installed with rbac.create. ` +
       `Otherwise grant it the rules "tenant" of the chart's files/permissions.yaml in namespace ${team}, and set spec.allowedNamespaces`,
   );
 }

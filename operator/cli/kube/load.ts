@@ -10,7 +10,7 @@ const TIMEOUT_MS = 3_000;
 /** Any pod answers for the whole cluster. */
 const MAX_ATTEMPTS = 3;
 
-/** `problem`: why there is no load. Neither is set if no member serves, or if they run release 0.5.0 or older. */
+/** `problem`: why there is no load. Neither is set if no member serves. */
 export type LoadAnswer = { readonly load?: LoadSummary; readonly problem?: string };
 
 /** Never rejects: the rest of the status needs fewer permissions, and no pod. */

@@ -10,12 +10,12 @@ export type Progress = NonNullable<MemberStatus['healing']>;
 
 /** The progress of a member's healing drives; undefined if there are none, or its node did not respond. */
 export function progressOf(heal: HealView | undefined): Progress | undefined {
-  const lacking = (heal?.drives ?? []).filter(({ state }) => state !== 'Whole');
+  const lacking = (heal?.drives ?? []).filter(({ redundancy }) => redundancy !== 'Redundant');
   if (lacking.length === 0) return undefined;
   const sum = (amount: (drive: HealView['drives'][number]) => number): number => lacking.reduce((total, drive) => total + amount(drive), 0);
   const left = sum(({ objectsLeft, hintsWaiting, damagedWaiting }) => objectsLeft + hintsWaiting + damagedWaiting);
   // A node can estimate the time only for a blank drive that is filled, not for one that missed some writes.
-  const seconds = lacking.map(({ state, secondsLeft }) => (state === 'Dirty' ? secondsLeft : null));
+  const seconds = lacking.map(({ redundancy, secondsLeft }) => (redundancy === 'Backfilling' ? secondsLeft : null));
   const longest = seconds.every((value) => value !== null) ? Math.max(...seconds) : undefined;
   return {
     drives: lacking.length,

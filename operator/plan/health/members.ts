@@ -1,7 +1,7 @@
 /** The state of each member, from its pod, its Node and its admin API. */
 
 import { type DriveView, type InfoView, NETWORK_REASONS } from '../../../node/admin/schemas.ts';
-import { describeShortage, needOfDrives } from '../../../node/config/memory-need.ts';
+import { describeShortage } from '../../../node/config/memory-need.ts';
 import type { Reason } from '../../api/reasons.ts';
 import type { MemberStatus } from '../../api/status.ts';
 import { taintText } from '../../desired/tolerations.ts';
@@ -58,10 +58,10 @@ export function gatherMembers(members: readonly MemberStatus[], snapshot: Snapsh
 
 function healingOf(answer: ObservedAnswer | undefined): string[] {
   return (answer?.view?.sets ?? []).flatMap((set) =>
-    set.slots.flatMap(({ nodeId, drive, state, heal = 'Whole' }) => {
-      if (nodeId !== answer?.view?.nodeId || state !== 'Serving' || heal === 'Whole') return [];
+    set.slots.flatMap(({ nodeId, drive, state, redundancy = 'Redundant' }) => {
+      if (nodeId !== answer?.view?.nodeId || state !== 'Serving' || redundancy === 'Redundant') return [];
       const reason = answer.heal?.drives.find(({ index }) => index === drive)?.reason ?? '';
-      return [`drive ${drive} (set ${set.id}) is ${heal}${reason === '' ? '' : `: ${reason}`}`];
+      return [`drive ${drive} (set ${set.id}) is ${redundancy}${reason === '' ? '' : `: ${reason}`}`];
     }),
   );
 }
@@ -173,8 +173,7 @@ function servingState(info: InfoView): MemberState {
   // Drives on the same disk have the same warning.
   const warnings = new Set(info.drives.flatMap((drive) => drive.warnings ?? []));
   if (warnings.size > 0) return { state: 'Serving', reason: 'DrivesAtRisk', message: [...warnings].join('; ') };
-  // Nodes of 0.4.0 report only what their drives need.
-  const { recommendedMemoryBytes: ofDrives, memoryShortage = ofDrives === undefined ? undefined : needOfDrives(ofDrives) } = info;
+  const { memoryShortage } = info;
   if (memoryShortage !== undefined) {
     const message = `${describeShortage('spec.io.memory', memoryShortage)}, which restarts the pods`;
     return { state: 'Serving', reason: 'MemoryTooSmall', message };

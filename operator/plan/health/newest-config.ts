@@ -9,10 +9,7 @@ import type { ObservedMember } from './members.ts';
 /** What nodes report when they use the newest configuration. */
 export type NewestConfig = { readonly configHashes: ReadonlyMap<string, string>; readonly laterConfig: LaterPart };
 
-/** The resource does not set this key: the operator adds it for a check that older nodes do not perform. */
-const UNREQUESTED_KEY = 'log.access_log_namespace';
-
-/** Whether a node uses the newest configuration. Nodes of 0.1.0 neither read nor report the keys that were added later. */
+/** Whether a node uses the newest configuration. */
 export function usesNewest({ nodeName }: Pick<MemberStatus, 'nodeName'>, config: ConfigView, newest: NewestConfig): boolean {
   const isLaterRead = config.later === undefined || config.later.hash === newest.laterConfig.hash;
   return config.hash === newest.configHashes.get(nodeName) && isLaterRead;
@@ -27,7 +24,7 @@ export function checkConfig(members: readonly ObservedMember[], newest: NewestCo
   for (const { member, answer } of members) {
     if (answer?.config === undefined) continue;
     const name = `${member.id} (${member.nodeName})`;
-    const unknown = (answer.config.later?.ignored ?? newest.laterConfig.keys).filter((key) => key !== UNREQUESTED_KEY);
+    const unknown = answer.config.later?.ignored ?? [];
     if (answer.config.refusal !== '') refusals.push(`member ${name}: ${answer.config.refusal}`);
     else if (!usesNewest(member, answer.config, newest)) waiting.push(name);
     else if (unknown.length > 0) {

@@ -66,6 +66,7 @@ export function averageDrives({ sets }: LayoutStatus, pools: readonly PoolStatus
       setId: id,
       slot: 0,
       serving: true,
+      fullyRedundant: true,
       capacityBytes: capacityBytes / shares,
       usedBytes: usedBytes / shares,
       liveBytes: (liveBytes ?? usedBytes) / shares,

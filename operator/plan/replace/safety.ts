@@ -18,15 +18,9 @@ type Request = SafetyInput & {
   readonly waiting?: ReadonlySet<number>;
 };
 
-/** Its nodes reject a configuration with `incarnation`, and do not fence a replaced node. */
-const RELEASE_WITHOUT_FENCING = '0.1.0';
-
 /** Why the member must keep its node for now; undefined if it may move. */
 export function whyUnsafe({ member, answer }: ObservedMember, input: Request): string | undefined {
   const { sets, members, entries, nowMs, update, waiting } = input;
-  const older = members.find((other) => other.answer?.info?.version === RELEASE_WITHOUT_FENCING);
-  if (older !== undefined)
-    return `member ${older.member.id} runs release ${RELEASE_WITHOUT_FENCING}, which cannot fence a replaced node: upgrade spec.version first`;
   const target = { node: member.id, name: member.nodeName, isReady: answer?.info?.ready };
   if (input.isRestarting && isServing(sets, target)) return 'a rolling restart is in progress';
   return whyNotReplaced(sets, {

@@ -7,7 +7,6 @@ import { BUSY_MS, type Draft, STEADY_MS } from '../draft.ts';
 import { withObjects } from '../health/sets.ts';
 import type { PlacedCluster } from '../members/place-members.ts';
 import type { Snapshot } from '../snapshot.ts';
-import { lastTemplates } from '../templates.ts';
 import { findObstacle, grownResources } from './obstacles.ts';
 import { planRollout, type Restart } from './rollout.ts';
 
@@ -24,9 +23,8 @@ export function planRestart(draft: Draft, { resource, layout, children, devices 
     resource.spec.pools.map((pool, index) => {
       const template = children.daemonSets[index]?.spec?.template;
       const annotations = template?.metadata?.annotations ?? {};
-      const capabilities = template?.spec?.containers[0]?.securityContext?.capabilities?.add ?? [];
       const { [REVISION]: revision = '', [RESTART_FIELDS]: restartFields = '' } = annotations;
-      return [pool.name, { revision, restartFields, capabilities, pullSecrets: resource.spec.image.pullSecrets ?? [] }];
+      return [pool.name, { revision, restartFields, pullSecrets: resource.spec.image.pullSecrets ?? [] }];
     }),
   );
   const templateOf = (pool: string): V1DaemonSet | undefined =>
@@ -57,7 +55,6 @@ export function planRestart(draft: Draft, { resource, layout, children, devices 
     sets: status.sets,
     members: status.members,
     templates,
-    lastTemplates: lastTemplates(resource, snapshot),
     configHashes: children.configHashes,
     devices,
     obstacles: new Map(obstacles),

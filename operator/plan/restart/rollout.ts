@@ -10,7 +10,7 @@
 import { batchOf, type Restarting, type RolloutStatus } from '../../api/status.ts';
 import { maxRestarting } from '../../api/update.ts';
 import { hashOf } from '../../desired/hash.ts';
-import { changedFields, type LastTemplate } from '../../desired/revision.ts';
+import { changedFields } from '../../desired/revision.ts';
 import type { RdmaDevices } from '../health/devices.ts';
 import { isLost } from '../health/machine.ts';
 import { nameMember } from '../health/member-names.ts';
@@ -23,9 +23,7 @@ export type RolloutInput = Omit<GateInput, 'approved' | 'previous'> & {
   /** Value of the annotation that approves a rollout. */
   readonly approval: string | undefined;
   /** The desired pod template, by pool. */
-  readonly templates: Readonly<Record<string, Pick<ObservedPod, 'revision' | 'restartFields' | 'capabilities' | 'pullSecrets'>>>;
-  /** The pod template of the DaemonSets on the API server, by pool. */
-  readonly lastTemplates: ReadonlyMap<string, LastTemplate>;
+  readonly templates: Readonly<Record<string, Pick<ObservedPod, 'revision' | 'restartFields' | 'pullSecrets'>>>;
   /** Hash of the configuration by node name. */
   readonly configHashes: ReadonlyMap<string, string>;
   readonly devices?: Pick<RdmaDevices, 'waiting' | 'returning'>;
@@ -99,21 +97,9 @@ function idsOf(members: readonly ObservedMember[]): number[] {
 function isStale({ member, pod, answer }: ObservedMember, input: RolloutInput): boolean {
   if (pod === undefined || pod.deletedAtMs !== undefined) return false;
   if (pod.revision !== input.templates[member.pool]?.revision) return true;
-  if (input.devices?.waiting.includes(pod.name) === true || failsWithNeedlessCapability(pod, input)) return true;
+  if (input.devices?.waiting.includes(pod.name) === true) return true;
   if (input.devices?.returning.has(member.id) === true || failsWithoutPullSecret(pod, input)) return true;
   return keysOf(answer).length > 0 && answer?.config?.hash === input.configHashes.get(member.nodeName);
-}
-
-/**
- * Earlier operators requested SYS_RESOURCE for every pod, and a container does not start on a node that lacks it. Other differences from the
- * template do not count: an admission webhook would add them to the next pod too, which would then be deleted again.
- */
-function failsWithNeedlessCapability(pod: ObservedPod, { templates }: RolloutInput): boolean {
-  const fails =
-    !pod.running && /^(?:CrashLoopBackOff|RunContainerError|CreateContainerError|StartError|ContainerCannotRun)/.test(pod.trouble);
-  return (
-    fails && pod.capabilities?.includes('SYS_RESOURCE') === true && templates[pod.pool]?.capabilities?.includes('SYS_RESOURCE') !== true
-  );
 }
 
 /** Pull Secrets are no restart field, as a running pod does not need them. But they cannot be added to a pod that exists. */
@@ -126,17 +112,13 @@ function failsWithoutPullSecret(pod: ObservedPod, { templates }: RolloutInput): 
  * Keys that wait for a restart. Limits and log settings may differ with each release of the operator, and can wait for the next restart.
  */
 function keysOf(answer: ObservedMember['answer']): string[] {
-  const { restartKeys = [], later } = answer?.config ?? {};
-  // A node of 0.4.0 skips this key, and takes the empty table that remains for a change. It needs an upgrade, not a restart.
-  const skipsStorageNetwork = later?.ignored.includes('network.storage_networks') === true;
-  return restartKeys.filter((key) => !/^(limits|log)\b/.test(key) && !(key === 'network' && skipsStorageNetwork));
+  return (answer?.config?.restartKeys ?? []).filter((key) => !/^(limits|log)\b/.test(key));
 }
 
-/** Names of the changed fields that cause the restart. A pod from operator 0.1.0 does not record its fields; its template may. */
-function causeOf(stale: readonly ObservedMember[], { templates, lastTemplates, devices }: RolloutInput): string {
+/** Names of the changed fields that cause the restart. */
+function causeOf(stale: readonly ObservedMember[], { templates, devices }: RolloutInput): string {
   const names = stale.flatMap(({ member, pod, answer }) => {
-    const last = lastTemplates.get(member.pool);
-    const before = pod?.restartFields || (last?.revision === pod?.revision ? last?.fields : undefined);
+    const before = pod?.restartFields || undefined;
     const fields = templates[member.pool]?.restartFields ?? '';
     const isForDevices = devices?.returning.has(member.id) === true && pod?.revision === templates[member.pool]?.revision;
     return [...(before === undefined ? [] : changedFields(before, fields)), ...keysOf(answer), ...(isForDevices ? ['RDMA devices'] : [])];

@@ -14,7 +14,6 @@ import { nameMembers } from '../health/member-names.ts';
 import { usesNewest } from '../health/newest-config.ts';
 import { together } from '../missing-secret.ts';
 import { findS3Certificate, type S3CertificatePlan } from './find-certificate.ts';
-import { ignoresS3Tls } from './ignored.ts';
 import { decideSource, requestCertificate } from './request-certificate.ts';
 
 export type S3TlsPlan = { readonly settings: S3TlsSettings | undefined };
@@ -85,16 +84,15 @@ function nextSettings(
   return { ...parts, mode: next, previous: isRenewed ? before.certificate : before?.previous, caBundle };
 }
 
-/** Why not every running node is known to use the configuration that was applied last, with all of its keys. */
+/** Why not every running node is known to use the configuration that was applied last. */
 export function whyNotInUse({ snapshot, status }: Draft): string | undefined {
   const { appliedHashes: configHashes = new Map<string, string>(), appliedLaterHash = '' } = snapshot;
-  const newest = { configHashes, laterConfig: { keys: [], hash: appliedLaterHash } };
+  const newest = { configHashes, laterConfig: { hash: appliedLaterHash } };
   const running = status.members.filter(({ pod }) => pod?.running === true);
   if (running.length === 0) return 'no node is running';
   const late = running.filter(({ member, answer }) => {
     const config = answer?.config;
-    if (config === undefined || config.refusal !== '' || !usesNewest(member, config, newest)) return true;
-    return appliedLaterHash !== '' && ignoresS3Tls(answer);
+    return config === undefined || config.refusal !== '' || !usesNewest(member, config, newest);
   });
   if (late.length === 0) return undefined;
   return `the configuration is not confirmed on ${nameMembers(late)}`;

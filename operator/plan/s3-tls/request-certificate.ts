@@ -11,16 +11,11 @@ import { type DesiredS3Tls, s3SecretName } from '../../desired/s3-tls-mode.ts';
 import type { Draft } from '../draft.ts';
 import type { Snapshot } from '../snapshot.ts';
 import type { S3CertificatePlan } from './find-certificate.ts';
-import { ignoresS3Tls } from './ignored.ts';
 
 /** `CertManager` if TLS is enabled by default for this cluster; otherwise undefined. */
-export function decideSource({ snapshot, status }: Draft, { spec }: OpenLakeCluster): ClusterStatus['s3Certificate'] {
+export function decideSource({ snapshot }: Draft, { spec }: OpenLakeCluster): ClusterStatus['s3Certificate'] {
   const { cluster, applied, platform, pods, secrets } = snapshot;
-  if (cluster.status.s3Certificate !== undefined) {
-    // Nodes of a release without S3 TLS would ignore the setting for the cluster's entire lifetime.
-    const isInVain = !status.bootstrapped && status.members.some(({ answer }) => ignoresS3Tls(answer));
-    return isInVain ? undefined : cluster.status.s3Certificate;
-  }
+  if (cluster.status.s3Certificate !== undefined) return cluster.status.s3Certificate;
   const { mode, secretRef, issuerRef } = spec.tls.s3;
   if (mode !== 'Auto' || secretRef !== undefined || issuerRef !== undefined) return undefined;
   const isNew = cluster.status.members === undefined && applied === undefined && pods.length === 0 && spec.adopt === undefined;

@@ -12,7 +12,7 @@ import { type PolicyGoal, policyGoal, type UserPolicies } from './policy-goal.ts
 import type { Refusals, Stored, WantedUser } from './state.ts';
 import { isValidStatement, type WantedPolicy, wantedPolicies } from './wanted-policies.ts';
 
-/** Release 0.4.0 denied a whole bucket in it while that bucket's policy was rejected. */
+/** Stored by release 0.4.0, which denied a whole bucket in it while that bucket's policy was rejected. */
 const WITHHELD_POLICY = `${RESOURCE_POLICY_PREFIX}withheld-buckets`;
 
 export type UserGoal = {

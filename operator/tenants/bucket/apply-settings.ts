@@ -7,8 +7,6 @@
  */
 import { AwsError } from '../../../node/client/aws-client.ts';
 import { hasReason } from '../../../node/client/error-reasons.ts';
-import { lacksRateLimits, RATE_LIMIT_SETTING, readBucketLimitRequest, withoutListing } from '../../../node/client/rate-limits.ts';
-import { NO_RATE_LIMIT_SUPPORT } from '../../../node/text/rate-limit.ts';
 import { describeUnknown, within } from '../../api/unknown-fields.ts';
 import { hashOf } from '../../desired/hash.ts';
 import { unless } from '../../kube/errors.ts';
@@ -58,7 +56,6 @@ async function writeSetting(pass: BucketPass, setting: WantedSetting): Promise<S
     return noteWritten(pass, setting, await readSetting(storage, pass.name, parameter));
   } catch (error) {
     if (!isRefusal(error)) throw error;
-    if (field === 'rateLimit' && lacksRateLimits(error)) return { field, state: 'held', mark, message: NO_RATE_LIMIT_SUPPORT };
     return { field, state: hasReason(error, 'SetByAdministrator') ? 'restricted' : 'refused', mark, message: error.message };
   }
 }
@@ -94,7 +91,7 @@ export function isMarkOf(mark: string | undefined, document: string, found: stri
 }
 
 export function wasApplied(mark: string | undefined, found: string): boolean {
-  // A mark of release 0.4.0 has no second hash.
+  // A mark that release 0.4.0 stored has no second hash.
   return mark !== undefined && (mark.includes('.') ? mark.endsWith(driftHash('', found)) : !isMarkOf(mark, '', ''));
 }
 
@@ -105,8 +102,6 @@ export function readIfAllowed({ storage, name }: BucketPass, parameter: string):
 
 /** The setting as the cluster returns it; empty if the bucket has none. */
 export async function readSetting(storage: StorageClient, bucket: string, parameter: string): Promise<string> {
-  if (parameter === RATE_LIMIT_SETTING)
-    return withoutListing((await unless([isUnset, lacksRateLimits], storage.s3(readBucketLimitRequest(bucket)))) ?? '');
   const document = (await unless([isUnset], storage.s3({ method: 'GET', path: `/${bucket}`, query: parameter }))) ?? '';
   // The usage of a cache changes constantly, and is no drift.
   return parameter === 'cache' ? document.replace(/<Usage>.*<\/Usage>/s, '') : document;

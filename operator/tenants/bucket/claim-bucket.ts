@@ -5,8 +5,7 @@
  * without an owner can be adopted only from the cluster's namespace, whose users have the root credentials anyway. Whether a bucket is a
  * cache is decided at its creation, so the spec is checked before, and an existing bucket must be of its kind.
  */
-import { AwsError, listMembers, parseResponse } from '../../../node/client/aws-client.ts';
-import { DESCRIBE_ENDPOINTS, NO_CACHE_SUPPORT, supportsCacheBuckets } from '../../../node/client/cache-support.ts';
+import { listMembers, parseResponse } from '../../../node/client/aws-client.ts';
 import { describeProblem } from '../../../node/config/check.ts';
 import { BUCKETS_POLICY } from '../../../node/names/namespace-protocol.ts';
 import { renderElement, type XmlContent } from '../../../node/xml/writer.ts';
@@ -103,8 +102,6 @@ export async function revokeBucket(storage: StorageClient, bucket: { readonly na
 /** Returns false if the bucket already exists. */
 async function createBucket(pass: BucketPass): Promise<boolean> {
   const limits = pass.bucket.spec.cache && cacheLimits(pass.bucket.spec.cache);
-  if (limits !== undefined && !supportsCacheBuckets(await pass.storage.s3(DESCRIBE_ENDPOINTS)))
-    throw new AwsError({ status: 501, code: 'NotImplemented', message: NO_CACHE_SUPPORT });
   const created = writeOwner(pass, { Create: true, CacheMaxBytes: limits?.['MaxBytes'], CacheMaxAgeSeconds: limits?.['MaxAgeSeconds'] });
   return (await unless([hasCode('BucketAlreadyOwnedByYou')], created)) !== undefined;
 }
@@ -114,11 +111,8 @@ function writeOwner({ storage, name, bucket }: BucketPass, elements: XmlContent)
   return storage.s3({ method: 'PUT', path: `/${name}`, query: 'namespace', body });
 }
 
-/** Undefined if a bucket policy denies this read. An older release refuses the parameter, or ignores it and lists the bucket. */
+/** Undefined if a bucket policy denies this read. */
 async function isCacheBucket(pass: BucketPass): Promise<boolean | undefined> {
-  const document = await readIfAllowed(pass, 'cache').catch((error: unknown) => {
-    if (error instanceof AwsError && error.status === 501) return '';
-    throw error;
-  });
-  return document === undefined ? undefined : parseResponse(document).name === 'CacheConfiguration';
+  const document = await readIfAllowed(pass, 'cache');
+  return document === undefined ? undefined : document !== '';
 }

@@ -19,7 +19,7 @@ import { describeUnknown, within } from '../../api/unknown-fields.ts';
 import type { PlannedEvent } from '../../plan/actions.ts';
 import { type Finding, no } from '../../plan/conditions.ts';
 import { explainLateRemote } from '../find-cluster.ts';
-import { hasCode, isTransient, NoAnswer } from '../storage-client.ts';
+import { isTransient, NoAnswer } from '../storage-client.ts';
 import { type BucketPass, clientOf, removalWarning } from './bucket-pass.ts';
 
 export type LinkOutcome = {
@@ -50,10 +50,6 @@ const WARNINGS: Readonly<Record<string, PlannedEvent['reason']>> = {
 };
 /** Retries do not end these states. */
 export const NEEDS_PERSON: readonly string[] = ['Stuck', 'Denied', 'Suspended', 'Diverged'];
-/** Older nodes take the request for a CreateBucket. */
-const isTooOld = hasCode('NotImplemented', 'MalformedXML', 'BucketAlreadyOwnedByYou');
-/** How nodes of 0.3.0 and 0.4.0 refuse a newer option. */
-const UNKNOWN_OPTION = /RemoteConfiguration has an element/;
 
 /**
  * Links, changes or unlinks. A failure is part of the outcome, so that the bucket's other settings are still applied.
@@ -115,15 +111,11 @@ function explainFailure(error: unknown, status: LinkStatus | undefined, pass: Bu
   if (!(error instanceof AwsError || error instanceof NoAnswer)) throw error;
   const refused = (waitsFor: Finding): LinkOutcome => ({ status, waitsFor, isStalled: true, requeueAfterMs: POLL_MS });
   if (pass.bucket.spec.remote === undefined) {
-    // The link is an administrator's, or the nodes are too old to have one.
-    if (hasReason(error, 'SetByAdministrator') || (isTooOld(error) && status === undefined)) return {};
+    // The link is an administrator's.
+    if (hasReason(error, 'SetByAdministrator')) return {};
     // A node that restarts is no reason to report a link that nothing has shown.
     if (status === undefined && !isRefusal(error)) throw error;
     return refused(no('UnlinkRefused', `spec.remote is omitted, but the bucket stays linked: ${error.message}`));
-  }
-  if (isTooOld(error) || hasReason(error, 'OlderNodes')) {
-    const what = hasCode('MalformedXML')(error) && UNKNOWN_OPTION.test(error.message) ? 'its options' : 'linked buckets';
-    return refused(no('NodesTooOld', `spec.remote: not all nodes of the cluster support ${what}: ${error.message}`));
   }
   if (isRefusal(error)) return { status, ...lackingRemote(no('SettingRefused', `spec.remote: ${error.message}`), pass) };
   return { status, waitsFor: no('RemoteUnavailable', `spec.remote: ${error.message}`), requeueAfterMs: POLL_MS };

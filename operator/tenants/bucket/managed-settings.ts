@@ -6,7 +6,7 @@ import type { Bucket } from '../members.ts';
 import type { StorageClient } from '../storage-client.ts';
 import { type BucketPass, clientOf } from './bucket-pass.ts';
 
-/** Older nodes keep no record, and one that cannot be written expires. */
+/** A record that cannot be written expires. */
 const isRefusal = (error: unknown): boolean => error instanceof AwsError;
 
 /** `fields`: those that are applied, or will be once an administrator lifts a restriction. */

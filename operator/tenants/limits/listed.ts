@@ -1,9 +1,8 @@
 /** The entries of a cluster's `spec.rateLimits`, and the Events that tell an administrator what has become of them. */
 import { AwsError } from '../../../node/client/aws-client.ts';
-import { lacksRateLimits } from '../../../node/client/rate-limits.ts';
 import { describeProblem } from '../../../node/config/check.ts';
 import { bucketNameProblem } from '../../../node/names/bucket-name.ts';
-import { describeLimit, isLimited, NO_RATE_LIMIT_SUPPORT, type RateLimit } from '../../../node/text/rate-limit.ts';
+import { describeLimit, isLimited, type RateLimit } from '../../../node/text/rate-limit.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import { type ClusterRateLimit, checkRateLimit, rateLimitOf } from '../../api/rate-limit.ts';
 import { within } from '../../api/unknown-fields.ts';
@@ -60,5 +59,5 @@ export function notAppliedEvent({ kind, name }: Target, cause: string): PlannedE
 /** Why a node refused a request for a limit. Rethrows all other errors. */
 export function explainRefusal(error: unknown): string {
   if (!(error instanceof AwsError)) throw error;
-  return lacksRateLimits(error) ? NO_RATE_LIMIT_SUPPORT : error.message;
+  return error.message;
 }

@@ -5,7 +5,7 @@
  * The stored sources also show which limits to remove. A refusal affects nothing else.
  */
 import { AwsError } from '../../../node/client/aws-client.ts';
-import { lacksRateLimits, writePrincipalLimitCall } from '../../../node/client/rate-limits.ts';
+import { writePrincipalLimitCall } from '../../../node/client/rate-limits.ts';
 import { describeProblem } from '../../../node/config/check.ts';
 import { isSameLimit } from '../../../node/text/rate-limit.ts';
 import { checkRateLimit, rateLimitOf } from '../../api/rate-limit.ts';
@@ -43,7 +43,6 @@ export async function applyOwnLimit(
 
 function explainOwnFailure(error: unknown): Finding {
   const message = `spec.rateLimit: ${explainRefusal(error)}`;
-  if (lacksRateLimits(error)) return no('NodesTooOld', message);
   const isWorthRetrying = error instanceof AwsError && (isTransient(error) || error.code === 'ConcurrentModification');
   return no(isWorthRetrying ? 'StorageUnavailable' : 'RateLimitRefused', message);
 }

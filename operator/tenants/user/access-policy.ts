@@ -4,7 +4,6 @@ import type { UserSpec } from '../../api/user.ts';
 
 export type BucketAccess = UserSpec['buckets'][number];
 
-// Older nodes accept the actions of linked buckets, like all that they do not know.
 const READ = ['s3:Get*', 's3:List*', 's3:WarmBucketRemote', 's3:SyncBucketRemote', 's3:VerifyBucketRemote'];
 const WRITE = ['s3:PutObject', 's3:PutObjectTagging', 's3:PutObjectAcl', 's3:AbortMultipartUpload', 's3:FlushBucketRemote'];
 

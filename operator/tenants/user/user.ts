@@ -15,9 +15,6 @@ import { applyKeys, type KeysPass } from './apply-keys.ts';
 
 type UserPass = KeysPass & { readonly limits: AppliedLimits };
 
-/** The end of an upgrade brings no pass of its own. */
-const LIMIT_RETRY_MS = 30_000;
-
 /** For a deleted resource whose cluster was deleted too. */
 export function abandonUser({ about, storedName, status }: Member, { record }: ClusterPass): undefined {
   const message = `the cluster no longer exists; if its drives are adopted, 'openlake user ${storedName} --delete' deletes the user and their access keys`;
@@ -58,9 +55,7 @@ async function concludeExisting(user: User, { own, verdict }: Existing, pass: Us
   const isStalled = !['InForce', 'BucketsMissing', 'StorageUnavailable'].includes(ready.reason);
   const keptAllows = verdict.kept?.length ? [...verdict.kept] : undefined;
   const status = { ...keys.status, userName: user.storedName, arn: own.arn, keptAllows };
-  const outcome = { ...keys, ready, isStalled, status };
-  if (unlimited?.reason !== 'NodesTooOld') return outcome;
-  return { ...outcome, requeueAfterMs: Math.min(LIMIT_RETRY_MS, keys.requeueAfterMs ?? LIMIT_RETRY_MS) };
+  return { ...keys, ready, isStalled, status };
 }
 
 /** Whether the deletion of a resource is complete although its user remains. */

@@ -27,7 +27,7 @@ test('three nodes of four begin, the fourth comes when the cluster is in service
   const drives = last.drives.map((drive) => ({ ...drive, adopt_blank: true }));
   const late = nodes.use(new NodeProcess(folder.path, { ...last, drives, cluster: { ...last.cluster, bootstrap: false } }));
   await late.ready();
-  await until(async () => ((await late.admin('/v1/heal')) as HealView).whole, 'the late drive is not whole');
+  await until(async () => ((await late.admin('/v1/heal')) as HealView).fullyRedundant, 'the late drive is not whole');
   // Two of the early ones may go: the late drive has its shard of every object.
   await Promise.all([first.end('SIGKILL'), second.end('SIGKILL')]);
   const reader = late.client();

@@ -63,7 +63,7 @@ test('one drive of four rebuilds its index while its node serves, and serves aft
   await readAll(client, stored);
   const says = new RegExp(`drive ${LOST} \\(.*\\): it serves after [0-9.]+ s`);
   await until(async () => opened || says.test(node.log), `${says} in the log:\n${node.log}`);
-  await until(async () => ((await node.admin('/v1/heal')) as HealView).whole, 'the drive to have what it missed');
+  await until(async () => ((await node.admin('/v1/heal')) as HealView).fullyRedundant, 'the drive to have what it missed');
   const { drives } = (await node.admin('/v1/info')) as InfoView;
   assert.deepEqual(
     drives.map(({ state }) => state),

@@ -58,7 +58,7 @@ const nodes: readonly {
 ];
 
 const pool = (chosen: object): object => ({
-  version: '0.1.0',
+  version: '0.6.0',
   pools: [
     { name: 'p0', nodes: { count: 4, rdma: 'Require', ...chosen }, drives: { directories: { parent: '/mnt/openlake', names: ['d0'] } } },
   ],
@@ -68,7 +68,7 @@ const pool = (chosen: object): object => ({
 const one = (): object => {
   const drives = { directories: { parent: '/mnt/openlake', names: ['d0', 'd1'], mountCheck: 'Directory' } };
   const chosen = { count: 1, gpu: 'Ignore', rdma: 'Ignore', selector: { matchLabels: { rack: 'r9' } } };
-  return { version: '0.1.0', pools: [{ name: 'p0', nodes: chosen, drives, erasure: { setSize: 2, parity: 1 } }] };
+  return { version: '0.6.0', pools: [{ name: 'p0', nodes: chosen, drives, erasure: { setSize: 2, parity: 1 } }] };
 };
 
 const isDecided = (seen: ClusterStatus): boolean => seen.members !== undefined || condition(seen, 'NodesEligible').status === 'False';
@@ -83,7 +83,7 @@ describe('nodes that are not eligible', () => {
     // Another cluster gets the last node.
     await cluster.apply(
       {
-        version: '0.1.0',
+        version: '0.6.0',
         io: { memory: '128Mi', cores: 1 },
         pools: [
           {

@@ -14,7 +14,7 @@ import { sharedControlPlane } from '../shared.ts';
 import type { VerifiedLoad } from '../verified-load.ts';
 
 const SPEC = {
-  version: '0.4.0',
+  version: '0.6.0',
   pools: FOUR_NODE_POOLS,
   io: { memory: '128Mi', cores: 1 },
   update: { minReadySeconds: 0 },

@@ -6,7 +6,7 @@ import { startKubeCluster } from '../kube-cluster.ts';
 import { sharedControlPlane } from '../shared.ts';
 
 const spec = (mountCheck: 'Strict' | 'Directory'): object => ({
-  version: '0.1.0',
+  version: '0.6.0',
   pools: [
     {
       name: 'p0',

@@ -20,7 +20,7 @@ import type { VerifiedLoad } from '../verified-load.ts';
 
 const PAGE = 'docs/operating/pools.md';
 const RECOVERY_PAGE = 'docs/operating/recovery.md';
-const SPEC = { version: '0.2.0', io: { memory: '128Mi', cores: 1 }, update: { minReadySeconds: 0 } };
+const SPEC = { version: '0.6.1', io: { memory: '128Mi', cores: 1 }, update: { minReadySeconds: 0 } };
 const [OLD = {}] = FOUR_NODE_POOLS;
 const NEW = { ...OLD, name: 'p1', nodes: { count: 3 }, erasure: { setSize: 3, parity: 1 } };
 const LEAVING = { ...OLD, decommission: true };

@@ -19,7 +19,7 @@ import type { VerifiedLoad } from '../verified-load.ts';
 
 const PAGE = 'docs/operating/replace-node.md';
 const DRIVE = '/mnt/openlake/d0';
-const SPEC = { version: '0.2.0', pools: FOUR_NODE_POOLS, io: { memory: '128Mi', cores: 1 }, update: { minReadySeconds: 0 } };
+const SPEC = { version: '0.6.1', pools: FOUR_NODE_POOLS, io: { memory: '128Mi', cores: 1 }, update: { minReadySeconds: 0 } };
 
 let cluster: KubeCluster;
 let load: VerifiedLoad;

@@ -19,7 +19,7 @@ import { root, sharedControlPlane } from '../shared.ts';
 const KEYS = Array.from({ length: 30 }, (_, number) => `key-${number}`);
 /** Set 0 is on members 0 to 2, and set 1 on members 3 to 5. */
 const POOLS = ['p0', 'p1'].map((name) => ({ ...FOUR_NODE_POOLS[0], name, nodes: { count: 3 }, erasure: { setSize: 3, parity: 1 } }));
-const SPEC = { version: '0.2.0', pools: POOLS, io: { memory: '128Mi', cores: 1 }, update: { minReadySeconds: 0 } };
+const SPEC = { version: '0.6.1', pools: POOLS, io: { memory: '128Mi', cores: 1 }, update: { minReadySeconds: 0 } };
 const isRedundant = (status: ClusterStatus): boolean => allMembersServe(status) && status.setsHealthy === '2/2';
 const [nameObjects = '', apply = ''] = blocksOf('Write off a lost set', 'docs/operating/recovery.md');
 

@@ -34,7 +34,7 @@ const endpoint = (index: number): string => `http://${cluster.nodes[index]?.addr
 
 function spec(mode: Mode): object {
   return {
-    version: '0.1.0',
+    version: '0.6.0',
     pools: FOUR_NODE_POOLS,
     io: { memory: '128Mi', cores: 2 },
     tls: { peer: { mode, secretRef: { name: SECRET } } },

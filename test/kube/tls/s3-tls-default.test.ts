@@ -31,7 +31,7 @@ function spec(index: number, change: object = {}): object {
   const drives = { directories: { parent: '/mnt/openlake', names: ['d0', 'd1'], mountCheck: 'Directory' } };
   const nodes = { count: 1, names: [cluster.nodes[index]?.name], gpu: 'Ignore', rdma: 'Ignore' };
   return {
-    version: '0.1.0',
+    version: '0.6.0',
     pools: [{ name: 'p0', nodes, drives, erasure: { setSize: 2, parity: 1 } }],
     io: { memory: '128Mi', cores: 1 },
     ...change,

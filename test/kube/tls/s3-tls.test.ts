@@ -72,7 +72,7 @@ describe('TLS with S3 clients', () => {
 
   test('a new cluster waits for its certificate, and never serves without TLS', async () => {
     await cluster.apply({
-      version: '0.1.0',
+      version: '0.6.0',
       pools: FOUR_NODE_POOLS,
       io: { memory: '128Mi', cores: 2 },
       tls: { s3: { mode: 'Require', secretRef: { name: 'lake-s3' } } },

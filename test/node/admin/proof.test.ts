@@ -1,4 +1,4 @@
-/** Nodes authenticate to each other without sending the admin token, also beside nodes of 0.2.0. */
+/** Nodes authenticate to each other without sending the admin token. */
 import assert from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
 import http from 'node:http';
@@ -12,10 +12,10 @@ import { sampleConfig } from '../config/sample-config.ts';
 import { listen } from '../listen.ts';
 import { nodeState, TOKEN } from './node-fixture.ts';
 
-const proofOf020 = (node: number, time: number): string =>
+const proofOfReport = (node: number, time: number): string =>
   `${time}.${createHmac('sha256', TOKEN).update(`openlake-report ${node} ${time}`).digest('hex')}`;
 
-test('a proof allows a GET of one URL on one node for a limited time, and that of 0.2.0 only the report', async () => {
+test('a proof allows a GET of one URL on one node for a limited time, and that of a report any report', async () => {
   const server = await createAdminServer(nodeState());
   new Overview(nodeState()).addRoute(server);
   const subject = { token: TOKEN, route: '/v1/sets?scope=own', node: 0, nowMs: Date.now() };
@@ -26,15 +26,15 @@ test('a proof allows a GET of one URL on one node for a limited time, and that o
   for (const change of [{ token: 'another' }, { node: 1 }, { route: '/v1/sets' }, { route: '/v1/info' }, ...times])
     assert.equal(await statusOf(proofFor({ ...subject, ...change })), 401, JSON.stringify(change));
   assert.equal(await statusOf(proofFor({ ...subject, route: '/v1/drain' }), '/v1/drain', 'POST'), 401);
-  const old = proofOf020(0, subject.nowMs);
+  const old = proofOfReport(0, subject.nowMs);
   assert.deepEqual([await statusOf(old, '/report?run=a'), await statusOf(old), await statusOf(TOKEN)], [200, 401, 200]);
 });
 
-test('a node that rejects proofs gets the token only while a host of 0.2.0 sends it, and does not count as lost', async () => {
+test('a node that rejects proofs never gets the token, and does not count as lost', async () => {
   const sent: string[] = [];
   await using server = http.createServer(({ url = '', headers }, response) => {
     sent.push(JSON.stringify([url, headers]));
-    const expected = url.startsWith('/report') ? proofOf020(1, Number(/\d+/.exec(headers.authorization ?? ''))) : TOKEN;
+    const expected = url.startsWith('/report') ? proofOfReport(1, Number(/\d+/.exec(headers.authorization ?? ''))) : TOKEN;
     response.writeHead(headers.authorization === `Bearer ${expected}` ? 200 : 401).end();
   });
   const old = { id: 1, address: '127.0.0.1', s3_port: 0, peer_port: 0, admin_port: await listen(server) };
@@ -43,12 +43,4 @@ test('a node that rejects proofs gets the token only while a host of 0.2.0 sends
   assert.match(whyNotLost(await askHostsForSets(config), [0]) ?? '', /^set 0 is not lost/);
   for (const request of sent) assert.match(request, /"Bearer \d+\.[0-9a-f]{64}"/);
   assert.ok(!sent.join().includes(TOKEN));
-
-  const own = await createAdminServer(nodeState());
-  const hosts = { ...config, secrets: { ...config.secrets, admin_token: TOKEN } };
-  const statusAfter = async (token: string, userAgent?: string): Promise<number> => {
-    await own.inject({ url: '/v1/config', headers: { authorization: `Bearer ${token}`, 'user-agent': userAgent } });
-    return (await askRoute(hosts, old, '/v1/host')).status;
-  };
-  assert.deepEqual([await statusAfter('guessed'), await statusAfter(TOKEN, 'curl'), await statusAfter(TOKEN)], [401, 401, 200]);
 });

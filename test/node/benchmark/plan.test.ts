@@ -73,19 +73,6 @@ test('RDMA is measured only if every node has it', () => {
   assert.deepEqual([transports, skipped], [['http', 'direct'], [{ transport: 'verbs', reason: 'n3: it has no RDMA NIC' }]]);
 });
 
-test('with a node of an earlier release, only the workloads that it lacks are left out', () => {
-  const earlier = profiles().map(({ addedWorkloads, ...node }) =>
-    node.id === 2 ? node : { ...node, addedWorkloads: addedWorkloads ?? [] },
-  );
-  const { workloads, skipped } = planBenchmark(readBenchmarkOptions({ transports: ['http,direct'] }), earlier);
-  assert.deepEqual(workloads, ['small', 'batch', 'large', 'checkpoint']);
-  assert.deepEqual(
-    skipped.map(({ workload, transport }) => `${workload} ${transport}`),
-    ['shared http', 'shared direct', 'list http'],
-  );
-  for (const { reason } of skipped) assert.match(reason, /earlier release .* upgrade n2$/);
-});
-
 test('the shared object fits into a single set', () => {
   const oneOfMany = withDrive({ usedBytes: 84.9 * GIB, share: 1 / 32 / 2, shards: { read: 2, written: 4 } });
   const { sharedParts } = plan({ workloads: ['shared'] }, () => oneOfMany);
@@ -99,12 +86,12 @@ test('a node that is down is left out, a wrong clock is compensated, and an olde
   const clock = { nowMs: () => 1000, pause: async () => undefined };
   const ahead = channel('ahead', () => ({ status: 200, text: JSON.stringify({ ...profiles()[0], wallMs: 4000 }) }));
   const down = channel('down', () => ({ status: 0, text: 'connect ECONNREFUSED' }));
-  const old = channel('old', (route) => (route === '/report' ? { status: 200, text: '{"version":"0.2.0"}' } : { status: 404, text: '' }));
+  const old = channel('old', () => ({ status: 200, text: JSON.stringify({ ...profiles()[0], version: '0.5.0' }) }));
   const { members, absent } = await findMembers([ahead, down], clock);
   assert.deepEqual(
     [members.map(({ clockOffsetMs }) => clockOffsetMs), absent],
     [[3000], [{ name: 'down', reason: 'connect ECONNREFUSED' }]],
   );
   await assert.rejects(findMembers([down], clock), /no node is ready: down \(connect ECONNREFUSED\)/);
-  await assert.rejects(findMembers([ahead, old], clock), /1 node does not support this benchmark: old \(0\.2\.0\)\. Upgrade/);
+  await assert.rejects(findMembers([ahead, old], clock), /1 node does not support this benchmark: old \(0\.5\.0\)\. Upgrade/);
 });

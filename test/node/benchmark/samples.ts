@@ -13,7 +13,7 @@ export function profiles(change: (id: number) => Partial<Profile> = () => ({})):
     id,
     name: `n${id}`,
     cluster: 'lake',
-    version: '0.3.0',
+    version: '0.6.0',
     wallMs: 0,
     endpoint: `10.0.0.${id}:9000`,
     machine: `machine-${id}`,

@@ -3,15 +3,20 @@ import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
+import { s3Router } from '../../../node/s3/router.ts';
 import { openlake } from '../../cluster/cluster.ts';
 import { listen } from '../listen.ts';
-import { emptyBucket, type MemoryBucket } from '../s3/memory-primitives.ts';
+import { emptyBucket, type MemoryBucket, memoryPrimitives } from '../s3/memory-primitives.ts';
 import { clusterRouter, controlRequest } from '../s3/s3-fixture.ts';
 
 const GIB = 2 ** 30;
 
-async function serve(buckets: Map<string, MemoryBucket>, version = 3) {
-  const send = clusterRouter(buckets, version);
+/** As the router of a served folder. */
+const withoutCluster: typeof clusterRouter = (buckets) =>
+  s3Router({ primitives: memoryPrimitives(buckets), owner: { id: 'o', displayName: 'o' }, region: 'us-east-1' }, () => undefined);
+
+async function serve(buckets: Map<string, MemoryBucket>, routerOf = clusterRouter) {
+  const send = routerOf(buckets);
   const server = createServer((request, response) => {
     void text(request)
       .then((body) => send(controlRequest(request.method ?? '', request.url ?? '', { body })))
@@ -72,9 +77,9 @@ test('it says that the figures leave out unavailable drives', async () => {
 
 test('what it refuses changes nothing', async () => {
   const buckets = new Map([['photos', emptyBucket()]]);
-  await using endpoint = await serve(buckets, 2);
+  await using endpoint = await serve(buckets, withoutCluster);
   for (const [line, expectedCode, message] of [
-    ['blocks --cache 1GiB', 1, /not created: cache buckets require a cluster whose nodes all run/],
+    ['blocks --cache 1GiB', 1, /not created: the endpoint does not support cache buckets/],
     ['blocks --max-age 1h', 1, /does not exist: --cache SIZE creates it/],
     ['photos --cache 1GiB', 1, /is durable and cannot become a cache bucket/],
     ['blocks --cache 200', 2, /--cache is '200': expected a size of at least 1MiB/],

@@ -104,7 +104,7 @@ test('the wait for an import reports its progress, and gives up on a remote that
   await assert.rejects(waitForImport(scripted(linked({ State: 'Unavailable', Reason: 'refused' })), 'b', ignore), /Unavailable: refused/);
 });
 
-test('the listing with which an older release responds is no link', async () => {
+test('the listing with which another server responds is no link', async () => {
   assert.equal(await readLink(scripted(buildXml('ListBucketResult', { Name: 'b' })).send, 'b'), undefined);
 });
 
@@ -142,9 +142,4 @@ test('the flush of a repair outlasts an outage, and reports a long block', async
   await runOperation(session, repair, ignore);
   assert.equal(session.queries[1], 'remote-verify&repair=true&download=true&continuation-token=t');
   await assert.rejects(runOperation(scripted(flushing('Stuck')), repair, ignore), /the link is Stuck: why/);
-});
-
-test('the status of an older release has no verification', async () => {
-  const found = await readLink(scripted(linked({ State: 'Synced' })).send, 'b');
-  assert.partialDeepStrictEqual(found?.status, { lastVerification: null, differenceCount: 0, unreadableCount: 0 });
 });

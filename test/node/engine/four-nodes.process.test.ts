@@ -55,7 +55,8 @@ test('four nodes store together, lose one, take new keys and secrets, and are he
   }
   for (const client of clients) await checkAll(client);
   // A write succeeds with three of four drives. Only when the fourth has it too can two nodes be lost.
-  for (const node of nodes) await until(async () => ((await node.admin('/v1/heal')) as HealView).whole, `${node.config.node.name} whole`);
+  for (const node of nodes)
+    await until(async () => ((await node.admin('/v1/heal')) as HealView).fullyRedundant, `${node.config.node.name} whole`);
 
   assert.equal(await nodes[3]?.end('SIGKILL'), 'SIGKILL');
   await put(first, 'while-one-is-down', 100_000);

@@ -42,7 +42,6 @@ export const OWNER_SECRET = 'secret of the owner';
 /** `fetchKeys`: those of OpenID providers. `wrap` injects faults into the store. */
 export function memoryIam(
   fetchKeys: FetchKeys = () => Promise.reject(new Error('none')),
-  clusterVersion = async () => 3,
   wrap = (memory: Primitives): Primitives => memory,
 ): MemoryIam {
   const buckets = new Map<string, MemoryBucket>();
@@ -59,7 +58,6 @@ export function memoryIam(
       account: ACCOUNT,
       webTokens: new WebTokens(fetchKeys),
       ownerSecretKey: () => OWNER_SECRET,
-      clusterVersion,
     },
     ({ fault }) => faults.push(fault),
   );

@@ -7,8 +7,8 @@ import { type MemoryIam, memoryIam, type Result } from './iam-fixture.ts';
 const ALICE = { UserName: 'alice' };
 const TRUST = JSON.stringify({ Statement: { Effect: 'Allow', Principal: { AWS: '*' }, Action: 'sts:AssumeRole' } });
 
-async function withAlice(clusterVersion = 7): Promise<MemoryIam> {
-  const iam = memoryIam(undefined, async () => clusterVersion);
+async function withAlice(): Promise<MemoryIam> {
+  const iam = memoryIam();
   await iam.call('CreateUser', ALICE);
   return iam;
 }
@@ -88,13 +88,6 @@ test("the lowest rate of all sources is enforced, and none lifts another's", asy
   assert.deepEqual(await iam.call('GetUserRateLimit', ALICE), shown);
   await iam.call('DeleteUserRateLimit', own);
   assert.deepEqual(ratesOf(iam, key), ['requests-per-second 10', 'bytes-per-second 900000']);
-});
-
-test('no limit is stored while the cluster has a node of 0.5.0', async () => {
-  const iam = await withAlice(6);
-  assert.match(await iam.refusal('PutUserRateLimit', { ...ALICE, RequestsPerSecond: '1' }), /InvalidAction: .* newer than 0\.5\.0/);
-  await iam.call('DeleteUserRateLimit', ALICE);
-  assert.deepEqual(await iam.call('GetUserRateLimit', ALICE), ALICE);
 });
 
 test('an invalid limit is refused', async () => {

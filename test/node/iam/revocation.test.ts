@@ -29,7 +29,7 @@ async function outage() {
       cluster.intents = cluster.intents.filter((intent) => intent.token !== token);
     },
   });
-  const iam = memoryIam(undefined, undefined, wrap);
+  const iam = memoryIam(undefined, wrap);
   for (const UserName of ['alice', 'bob']) await iam.call('CreateUser', { UserName });
   const created = (await iam.call('CreateAccessKey', { UserName: 'alice' }))['AccessKey'] as Result;
   const key = { UserName: 'alice', AccessKeyId: created['AccessKeyId'] as string };

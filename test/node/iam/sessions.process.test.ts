@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { findRole } from '../../../node/iam/find.ts';
-import { withEntity } from '../../../node/identity/identities.ts';
+import { findNamed, withEntity } from '../../../node/identity/identities.ts';
 import { signSession } from '../../../node/identity/session-token.ts';
 import { readSource } from '../../architecture/sources.ts';
 import { tokenMaker } from '../identity/web-token-maker.ts';
@@ -114,8 +114,7 @@ test('a trust policy can name only principals that exist', async () => {
 
 for (const isBound of [true, false]) {
   test(`a trust policy ${isBound ? 'with' : 'of a release without'} bindings follows its user, and not the name`, async () => {
-    let clusterVersion = 2;
-    const { call, refusal, identities } = memoryIam(undefined, async () => clusterVersion);
+    const { call, refusal, identities } = memoryIam();
     const { UserId: id } = (await call('CreateUser', { UserName: 'alice' }))['User'] as Result;
     await call('CreateRole', {
       RoleName: 'ci',
@@ -123,13 +122,13 @@ for (const isBound of [true, false]) {
     });
     await identities.change((known) => {
       const { trustBindings: _, ...unbound } = findRole(known, 'ci');
-      return { identities: isBound ? known : withEntity(known, 'roles', unbound) };
+      const { legacyName: _name, ...alice } = findNamed(known.users, 'alice') ?? assert.fail();
+      return { identities: isBound ? known : withEntity(withEntity(known, 'users', alice), 'roles', unbound) };
     });
     const trusted = async (): Promise<string> => {
       const { AssumeRolePolicyDocument: document } = (await call('GetRole', { RoleName: 'ci' }))['Role'] as Result;
       return JSON.parse(decodeURIComponent(String(document))).Statement.Principal.AWS;
     };
-    clusterVersion = 3;
     await call('UpdateUser', { UserName: 'alice', NewUserName: 'ann' });
     await call('UpdateUser', { UserName: 'ann', NewPath: '/staff/' });
     await call('CreateUser', { UserName: 'alice' });

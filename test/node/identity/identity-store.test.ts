@@ -10,6 +10,7 @@ import { KeyUses } from '../../../node/identity/key-uses.ts';
 import { managedPolicies, policyText } from '../../../node/identity/managed-policies.ts';
 import { revokeBucket } from '../../../node/identity/namespace-users.ts';
 import { IdentitiesFullError } from '../../../node/identity/store/capacity.ts';
+import { pack } from '../../../node/identity/store/hidden-settings.ts';
 import { BUCKETS_POLICY } from '../../../node/names/namespace-protocol.ts';
 import { memoryPrimitives } from '../s3/memory-primitives.ts';
 import {
@@ -289,8 +290,8 @@ test('on a full store, a change that makes the root too large does not fail a re
 test('the last use of one key among 20,000 is read and written in a small shard, and older entries stay readable', async () => {
   const memory = memoryPrimitives();
   const use = { atSeconds: 10_000, service: 's3', region: 'here' };
-  await new KeyUses({ ...memory, clusterVersion: async () => 2 }).note('AKIAOLD', use);
-  assert.ok((await memory.readBucketSettings(`${HIDDEN}uses`, 'uses')) !== undefined);
+  await memory.createBucket(`${HIDDEN}uses`);
+  await memory.writeBucketSettings(`${HIDDEN}uses`, 'uses', pack([['AKIAOLD', use]]));
   const { primitives, costOf } = metered(memory);
   const uses = new KeyUses(primitives);
   const keys = Array.from({ length: 20_000 }, () => newKey(0).id);

@@ -1,11 +1,10 @@
-/** The single document of cluster version 2: it stays readable for nodes of that version until it is migrated, and not afterwards. */
+/** The single document of cluster version 2: it is read as it is, and migrated before the first change. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { EngineError } from '../../../node/engine/errors.ts';
 import type { Primitives } from '../../../node/engine/primitives.ts';
 import { type User, withoutEntity } from '../../../node/identity/identities.ts';
-import { IdentitiesFullError } from '../../../node/identity/store/capacity.ts';
 import { memoryPrimitives } from '../s3/memory-primitives.ts';
 import {
   type Buckets,
@@ -22,6 +21,7 @@ import {
   rootText,
   STAFF,
   staleRecords,
+  storeAsDocument,
   storeOver,
 } from './store-fixture.ts';
 
@@ -32,14 +32,14 @@ type Document = {
   readonly pending: readonly string[];
 };
 
-/** As nodes of cluster version 2 do it. */
+/** The encoding of the document. */
 const decode = (text: string): Document => JSON.parse(inflateRawSync(Buffer.from(text, 'base64')).toString()) as Document;
 const encode = (document: object): string => deflateRawSync(JSON.stringify(document)).toString('base64');
 
-function cluster(): { readonly buckets: Buckets; readonly memory: Primitives; readonly mixed: Primitives } {
+function cluster(): { readonly buckets: Buckets; readonly memory: Primitives } {
   const buckets: Buckets = new Map();
   const memory = memoryPrimitives(buckets);
-  return { buckets, memory, mixed: { ...memory, clusterVersion: async () => 2 } };
+  return { buckets, memory };
 }
 
 async function store(memory: Primitives, [bucket, setting]: readonly [string, string], text: string): Promise<void> {
@@ -49,25 +49,8 @@ async function store(memory: Primitives, [bucket, setting]: readonly [string, st
 
 const DOCUMENT = ['identities', 'identities'] as const;
 
-test('beside older nodes, changes go to the single document, and theirs are seen', async () => {
-  const { buckets, memory, mixed } = cluster();
-  const node = storeOver(mixed);
-  await hire(node, 3);
-  await maintainAWhile(node);
-  const document = decode(rootText(buckets));
-  assert.deepEqual([document.users.length, document.pending, document.recorded], [3, [], document.change]);
-
-  // An older node deletes a user, and crashes before it has written the record.
-  const [gone, ...users] = document.users;
-  const change = document.change + 1;
-  await store(memory, DOCUMENT, encode({ ...document, users, change, recorded: change, pending: [`key.${gone?.keys[0]?.id}`] }));
-  assert.equal((await node.read()).users.byId.size, 2);
-  await maintainAWhile(node);
-  assert.deepEqual([staleRecords(buckets, await node.read()), decode(rootText(buckets)).pending], [[], []]);
-});
-
-test('a document that older nodes have filled still takes revocations, and after the migration more users', async () => {
-  const { buckets, memory, mixed } = cluster();
+test('a full document takes revocations, and more users', async () => {
+  const { buckets, memory } = cluster();
   const all = Array.from({ length: 12_000 }, (_, number) => employee(number));
   const textOf = (count: number): string => encode({ users: all.slice(0, count), groups: [STAFF], change: 1, recorded: 1, pending: [] });
   let count = 10_000;
@@ -76,8 +59,7 @@ test('a document that older nodes have filled still takes revocations, and after
   await store(memory, DOCUMENT, textOf(count));
   for (const { keys } of all.slice(0, count)) await store(memory, [`key.${keys[0]?.id}`, 'signer'], 'as-of 1\nuser stale\n');
 
-  const node = storeOver(mixed);
-  await assert.rejects(hire(node, count + 1), IdentitiesFullError);
+  const node = storeOver(memory);
   await changeStaff(node, [inlinePolicy('none', 'Deny')]);
   await changeUser(node, 'user-0', ({ keys }) => ({ keys: keys.map((key) => ({ ...key, isActive: false })) }));
   assert.deepEqual(staleRecords(buckets, await node.read()), []);
@@ -86,12 +68,13 @@ test('a document that older nodes have filled still takes revocations, and after
   assert.equal((await node.read()).users.byId.size, count + 500);
 });
 
-test('the migration survives a crash at every write, revokes orphaned keys, and locks older nodes out', async () => {
+test('the migration survives a crash at every write, and revokes orphaned keys', async () => {
   for (let writes = 0, isComplete = false; !isComplete; writes += 1) {
-    const { buckets, memory, mixed } = cluster();
-    await hire(storeOver(mixed), 150);
-    await changeStaff(storeOver(mixed), []);
-    const expected = dump(await storeOver(mixed).read());
+    const { buckets, memory } = cluster();
+    await hire(storeOver(memory), 150);
+    await changeStaff(storeOver(memory), []);
+    await storeAsDocument(buckets, memory);
+    const expected = dump(await storeOver(memory).read());
     await store(memory, ['key.AKIAORPHAN', 'signer'], 'as-of 1\nuser gone\nsecret s\nallow\naction *\nresource *\n');
     await store(memory, ['key.AKIABEINGCREATED', 'signer'], 'as-of 0\n');
 
@@ -101,13 +84,15 @@ test('the migration survives a crash at every write, revokes orphaned keys, and 
       if (left < 0) throw new EngineError('ServiceUnavailable', 'crashed');
       await memory.writeBucketSettings(...words);
     };
-    await storeOver({ ...memory, writeBucketSettings }).maintain(rethrow);
+    await storeOver({ ...memory, writeBucketSettings })
+      .maintain(rethrow)
+      .catch((error: unknown) => assert.ok(left < 0, String(error)));
     isComplete = left >= 0;
-    assert.deepEqual(dump(await storeOver(mixed).read()), expected);
+    assert.deepEqual(dump(await storeOver(memory).read()), expected);
 
     // The bucket of the orphan holds an object, which is why it was left behind.
     await maintainAWhile(storeOver({ ...memory, deleteBucket: async () => false }));
-    const migrated = await storeOver(mixed).read();
+    const migrated = await storeOver(memory).read();
     assert.deepEqual([dump(migrated), staleRecords(buckets, migrated)], [expected, []]);
     assert.equal(recordText(buckets, 'key.AKIABEINGCREATED'), 'as-of 0\n');
     assert.throws(() => decode(rootText(buckets)), /invalid block type/);
@@ -122,4 +107,14 @@ test('a change after the migration also completes a revocation that the document
   const node = storeOver(memory);
   await node.change((known) => ({ identities: withoutEntity(known, 'users', user) }));
   assert.deepEqual(staleRecords(buckets, await node.read()), []);
+});
+
+test('while the migration fails, the document is read, and a change fails without touching it', async () => {
+  const { buckets, memory } = cluster();
+  await hire(storeOver(memory), 3);
+  await storeAsDocument(buckets, memory);
+  const document = rootText(buckets);
+  const node = storeOver({ ...memory, createBucket: () => Promise.reject(new EngineError('InsufficientStorage', 'full')) });
+  await assert.rejects(changeStaff(node, []), { code: 'InsufficientStorage' });
+  assert.deepEqual([(await node.read()).users.byId.size, rootText(buckets)], [3, document]);
 });

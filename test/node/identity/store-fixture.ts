@@ -5,6 +5,9 @@ import { entitiesOf, findNamed, type Group, type Identities, KINDS, type User, w
 import { IdentityStore } from '../../../node/identity/identity-store.ts';
 import { policyText } from '../../../node/identity/managed-policies.ts';
 import { recordsOf, signerOf, signerText } from '../../../node/identity/signers.ts';
+import { HiddenSettings, pack } from '../../../node/identity/store/hidden-settings.ts';
+import { Replica } from '../../../node/identity/store/replica.ts';
+import { ROOT } from '../../../node/identity/store/root.ts';
 import { makeAccessKeys, randomLetters } from '../../../node/names/access-keys.ts';
 import type { MemoryBucket } from '../s3/memory-primitives.ts';
 
@@ -18,6 +21,14 @@ export function storeOver(primitives: Primitives, limitBytes?: number): Identity
 
 export function rootText(buckets: Buckets): string {
   return buckets.get(`${HIDDEN}identities`)?.settings.get('identities')?.text ?? '';
+}
+
+/** Replaces the root and its pages by the single document of cluster version 2, with the same identities. */
+export async function storeAsDocument(buckets: Buckets, primitives: Primitives): Promise<void> {
+  const { change, identities } = await new Replica(new HiddenSettings(primitives)).read();
+  const lists = Object.fromEntries(KINDS.map((kind) => [kind, [...entitiesOf(identities, kind).byId.values()]]));
+  for (const name of buckets.keys()) if (name.startsWith(`${HIDDEN}${ROOT.bucket}.`)) buckets.delete(name);
+  await primitives.writeBucketSettings(HIDDEN + ROOT.bucket, ROOT.setting, pack({ ...lists, change, recorded: change, pending: [] }));
 }
 
 export function recordText(buckets: Buckets, name: string): string | undefined {

@@ -1,5 +1,5 @@
 /**
- * Three nodes change and read identities at once, learn of cluster version 3 at different times, and crash anywhere. Calls are linearizable, a
+ * Three nodes change and read identities at once, migrate a legacy document, and crash anywhere. Calls are linearizable, a
  * change is enforced when its call returns, no record goes back, an access mark outlasts only changes of the rate limit, and the records
  * converge.
  */
@@ -25,6 +25,7 @@ import {
   recordNames,
   recordText,
   staleRecords,
+  storeAsDocument,
   storeOver,
   withoutMark,
 } from './store-fixture.ts';
@@ -126,29 +127,24 @@ class World {
   }
 }
 
-/** A node learns of cluster version 3 when it has asked this often. */
-const anyDelay = fc.oneof(fc.constant(0), fc.nat({ max: 8 }), fc.constant(Number.POSITIVE_INFINITY));
-const anyNode = fc.record({ life: anyLife, delay: anyDelay, clients: fc.integer({ min: 1, max: 2 }) });
-
-function withVersion(primitives: Primitives, delay: number): Primitives {
-  let asked = -1;
-  const clusterVersion = async (): Promise<number> => {
-    asked += 1;
-    return asked < delay ? 2 : 3;
-  };
-  return { ...primitives, clusterVersion };
-}
+const anyNode = fc.record({ life: anyLife, clients: fc.integer({ min: 1, max: 2 }) });
 
 test('identities stay linearizable and enforced through concurrent changes, crashes and the migration', async () => {
   let [calls, pageWrites] = [0, 0];
-  const scenario = fc.record({ changes: anyChanges, nodes: fc.tuple(anyNode, anyNode, anyNode), first: anyDelay, bursts: anyBursts });
-  const property = fc.property(scenario, async ({ changes, nodes, first, bursts }) => {
+  const scenario = fc.record({
+    changes: anyChanges,
+    nodes: fc.tuple(anyNode, anyNode, anyNode),
+    isDocument: fc.boolean(),
+    bursts: anyBursts,
+  });
+  const property = fc.property(scenario, async ({ changes, nodes, isDocument, bursts }) => {
     const world = new World();
-    const founder = storeOver(withVersion(world.primitives, first));
+    const founder = storeOver(world.primitives);
     for (const change of firstChanges) await world.change(founder, change);
+    if (isDocument) await storeAsDocument(world.buckets, world.primitives);
     const turns = new NodesByTurns();
-    const runs = nodes.flatMap(({ life, delay, clients }, node) => {
-      const store = storeOver(turns.primitivesOf(node, life, withVersion(world.primitives, delay)));
+    const runs = nodes.flatMap(({ life, clients }, node) => {
+      const store = storeOver(turns.primitivesOf(node, life, world.primitives));
       const write = async (_: unknown, client: number): Promise<void> => {
         for (const change of (changes[node] ?? []).filter((_change, index) => index % clients === client)) {
           await world.change(store, change);

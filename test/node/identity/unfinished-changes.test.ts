@@ -25,17 +25,16 @@ const deletePolicy: Call = ['DeletePolicy', POLICY];
 type Company = MemoryIam & { readonly outage: { isOn: boolean }; readonly key: Words; readonly stale: () => Promise<number> };
 
 /** Alice has a key and is in the group `staff`, which has the policy `all`. While `outage.isOn`, no record can be written. */
-async function company(clusterVersion = 3): Promise<Company> {
+async function company(): Promise<Company> {
   const outage = { isOn: false };
   const withOutage = (memory: Primitives): Primitives => ({
     ...memory,
-    clusterVersion: async () => clusterVersion,
     writeBucketSettings: async (bucket, name, text, condition) => {
       if (outage.isOn && name === 'signer') throw new EngineError('ServiceUnavailable', 'down');
       await memory.writeBucketSettings(bucket, name, text, condition);
     },
   });
-  const iam = memoryIam(undefined, async () => clusterVersion, withOutage);
+  const iam = memoryIam(undefined, withOutage);
   await iam.call('CreateUser', ALICE);
   await iam.call('CreateGroup', STAFF);
   await iam.call('CreatePolicy', { PolicyName: 'all', PolicyDocument: ALLOW });
@@ -107,17 +106,15 @@ test('a retry that no longer finds its entity completes the rename or deletion',
   }
 });
 
-test('a read shows a key as inactive or deleted only after revoking it, at either cluster version', async () => {
-  for (const clusterVersion of [2, 3]) {
-    for (const isDeletion of [false, true]) {
-      const { call, refusal, outage, key, stale } = await company(clusterVersion);
-      await (isDeletion
-        ? refusal('DeleteAccessKey', { ...ALICE, ...key })
-        : refusal('UpdateAccessKey', { ...ALICE, ...key, Status: 'Inactive' }));
-      outage.isOn = false;
-      assert.equal(await stale(), 1);
-      await (isDeletion ? refusal('GetAccessKeyLastUsed', key) : call('ListAccessKeys', ALICE));
-      assert.equal(await stale(), 0, `version ${clusterVersion}`);
-    }
+test('a read shows a key as inactive or deleted only after revoking it', async () => {
+  for (const isDeletion of [false, true]) {
+    const { call, refusal, outage, key, stale } = await company();
+    await (isDeletion
+      ? refusal('DeleteAccessKey', { ...ALICE, ...key })
+      : refusal('UpdateAccessKey', { ...ALICE, ...key, Status: 'Inactive' }));
+    outage.isOn = false;
+    assert.equal(await stale(), 1);
+    await (isDeletion ? refusal('GetAccessKeyLastUsed', key) : call('ListAccessKeys', ALICE));
+    assert.equal(await stale(), 0);
   }
 });

@@ -5,7 +5,8 @@ import { spaceOf } from '../../../node/layout/capacity.ts';
 import type { DriveReport } from '../../../node/layout/progress.ts';
 
 function liveBytesOf(...drives: readonly Partial<DriveReport>[]): number | undefined {
-  const reports = drives.map((drive, slot) => ({ setId: 0, slot, serving: true, capacityBytes: 1000, usedBytes: 950, ...drive }));
+  const space = { capacityBytes: 1000, usedBytes: 950, liveBytes: 950, recordBytes: 0 };
+  const reports = drives.map((drive, slot) => ({ setId: 0, slot, serving: true, fullyRedundant: true, ...space, ...drive }));
   return spaceOf(reports).get(0)?.liveBytes;
 }
 
@@ -19,8 +20,4 @@ test('separate copies of shared shards on some drives do not count toward a move
 test('a drive that lacks shards does not lower the size of a move', () => {
   assert.equal(liveBytesOf(healing(10), redundant(100), { ...redundant(0), serving: false }), 100);
   assert.equal(liveBytesOf(healing(10), healing(100), healing(60)), 100);
-});
-
-test('the used space counts for nodes of 0.2.0', () => {
-  assert.equal(liveBytesOf({ usedBytes: 200 }, { usedBytes: 300 }), 300);
 });

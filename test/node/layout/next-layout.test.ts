@@ -58,10 +58,8 @@ test('weights follow usable bytes and the weights of the pools, and set IDs are 
   assert.equal(weightsOf(settle(shrunk, [pool('a'), pool('b'), pool('d')]).layout), '0:100 1:100 2:300 3:300 6:100 7:100');
 });
 
-test('nothing changes before the upgrade, or while a reachable node is behind or a new drive is missing', () => {
+test('nothing changes while a reachable node is behind or a new drive is missing', () => {
   const wishes = [pool('a'), pool('b')];
-  const older = reportsOf(FIRST).map((report) => ({ ...report, clusterVersion: 2 }));
-  assert.equal(statesOf(nextLayout(FIRST, wishes, older)), 'Active Pending/UpgradeRequired');
   assert.equal(nextLayout(FIRST, wishes, []).layout, FIRST);
   const joined = withPools(FIRST, [pool('b')]);
   const filling = [pool('a'), pool('b', { state: 'Filling' })];

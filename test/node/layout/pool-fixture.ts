@@ -28,7 +28,7 @@ export function reportsOf(layout: Layout, { capacityGib = {}, usedGib = { a: 10 
   const drives = layout.sets.flatMap(({ id, pool: name, slots }) =>
     slots.map(({ node }, slot) => {
       const space = { capacityBytes: (capacityGib[name] ?? 100) * GIB, usedBytes: (usedGib[name] ?? 0) * GIB };
-      return { node, setId: id, slot, serving: true, ...space };
+      return { node, setId: id, slot, serving: true, fullyRedundant: true, ...space, liveBytes: space.usedBytes, recordBytes: 0 };
     }),
   );
   const { placementEpoch } = layout;
@@ -45,6 +45,6 @@ export function reportsOf(layout: Layout, { capacityGib = {}, usedGib = { a: 10 
   return [...Map.groupBy(drives, ({ node }) => node)].map(([node, own]) => {
     const led = setsInUse(layout).filter(({ slots }) => slots[0]?.node === node);
     const sets = placementEpoch === undefined ? [] : led.map(({ id }) => ({ id, placementEpoch, ...idle, ...progress?.(id) }));
-    return { node, epoch: layout.epoch, clusterVersion: 3, sets, drives: own };
+    return { node, epoch: layout.epoch, clusterVersion: 7, sets, drives: own };
   });
 }

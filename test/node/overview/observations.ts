@@ -12,7 +12,7 @@ export function healthyReport(node: number, drives: number): Report {
   return {
     node,
     name: `gpu-${String(node + 1).padStart(3, '0')}`,
-    version: '0.2.0',
+    version: '0.6.1',
     run: 'first',
     wallMs: NOW_MS,
     monotonicMs: 0,

@@ -70,7 +70,7 @@ for (const [name, request] of Object.entries({
       }
   });
 
-test('a retry does not take a bucket that was created since, even halfway or by a node of 0.5.0', async () => {
+test('a retry does not take a bucket that was created since, even halfway or without a token', async () => {
   for (const fault of await faultsOf(RED))
     for (const rival of [by('root'), by('root', LOCK), by('user ann'), forNamespace('blue')])
       for (const rivalFault of [undefined, ...(await faultsOf(rival))])

@@ -147,7 +147,7 @@ test('what a resource manages is refused for 15 minutes after its last renewal',
   assert.equal(documentOf(await send(controlRequest('PUT', '/old?namespace', { body })))['Code'], 'MalformedXML');
 });
 
-test("the refusal of an administrator's setting has a Reason, and the text that the operator of 0.4.0 looks for", async () => {
+test("the refusal of an administrator's setting has a Reason", async () => {
   const { send } = memoryRouter();
   await send(controlRequest('PUT', '/old?namespace', { body: documentFor('red', 'true') }));
   await send(controlRequest('PUT', '/old?quota', quota(1)));

@@ -2,8 +2,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { manageRequest } from '../../../node/client/managed-settings.ts';
-import { s3Router } from '../../../node/s3/router.ts';
-import { emptyBucket, memoryPrimitives } from './memory-primitives.ts';
 import { controlRequest, documentOf, oneBucket } from './s3-fixture.ts';
 
 const ROUTE = '/bucket?rate-limit';
@@ -41,15 +39,6 @@ for (const [content, code, message] of [
     assert.equal(bucket.settings.size, 0);
   });
 }
-
-test('no limit is stored while the cluster has a node of 0.5.0', async () => {
-  const bucket = emptyBucket();
-  const primitives = { ...memoryPrimitives(new Map([['bucket', bucket]])), clusterVersion: async () => 6 };
-  const send = s3Router({ primitives, owner: { id: 'o', displayName: 'o' }, region: 'r' }, () => undefined);
-  const { Code, Reason } = documentOf(await send(controlRequest('PUT', ROUTE, requests(5))));
-  assert.deepEqual([Code, Reason, bucket.settings.size], ['NotImplemented', 'OlderNodes', 0]);
-  assert.equal((await send(controlRequest('DELETE', ROUTE))).status, 204);
-});
 
 test("a tenant changes its own limit, but neither lifts an administrator's nor deletes the bucket", async () => {
   const { send, bucket } = oneBucket();

@@ -18,8 +18,8 @@ const NETWORK: ClusterNetwork = {
   ],
 };
 
-async function respond(changes: Partial<ClusterNetwork>, { scheme = 'http', version = 3, extra = {} } = {}): Promise<string> {
-  const primitives = { ...memoryPrimitives(new Map()), clusterVersion: () => Promise.resolve(version) };
+async function respond(changes: Partial<ClusterNetwork>, { scheme = 'http', extra = {} } = {}): Promise<string> {
+  const primitives = memoryPrimitives(new Map());
   const network = (): ClusterNetwork => ({ ...NETWORK, ...changes });
   const send = s3Router({ primitives, owner: { id: 'o', displayName: 'o' }, region: 'r', network }, () => undefined);
   const headers = { host: 's3.example.org', 'x-forwarded-proto': scheme, ...extra };
@@ -39,8 +39,8 @@ test('it lists every node, and the quarantine unless RDMA is off', async () => {
   assert.deepEqual(await describe({}), {
     product: 'openlake',
     clusterId: 'o',
-    clusterVersion: 3,
-    features: ['batch', 'exists', 'cache'],
+    clusterVersion: 7,
+    features: ['batch', 'exists', 'cache', 'etag', 'direct'],
     nodes: [
       { name: 'node-0', endpoint: 'http://10.0.0.1:9000' },
       { name: 'node-7', endpoint: 'http://[fd00::2]:9100' },
@@ -77,12 +77,8 @@ test('a node that serves S3 on a separate network returns only the endpoint of t
   for (const wildcard of ['0.0.0.0:9000', '[::]:9000']) assert.equal((await listening(wildcard)).nodes.length, 2);
 });
 
-test('batches are not announced during an upgrade from the previous release', async () => {
-  assert.deepEqual((await describe({}, { version: 2 })).features, []);
-});
-
-test('direct transfers are announced once all nodes serve them, at addresses that clients know', async () => {
-  assert.deepEqual((await describe({}, { version: 4 })).features.slice(3), ['etag', 'direct']);
+test('direct transfers are announced only at addresses that clients know', async () => {
+  assert.deepEqual((await describe({})).features.slice(3), ['etag', 'direct']);
   const separate = { listen: { ...NETWORK.listen, s3: '192.0.2.1:9000' } };
-  assert.deepEqual((await describe(separate, { version: 4 })).features.slice(3), ['etag']);
+  assert.deepEqual((await describe(separate)).features.slice(3), ['etag']);
 });

@@ -72,9 +72,9 @@ export function documentOf(reply: ControlReply): Record<string, unknown> {
   return typeof root === 'object' ? root : {};
 }
 
-/** The router of a cluster with this version over `buckets`. It announces cache buckets from version 3. */
-export function clusterRouter(buckets: Map<string, MemoryBucket>, version = 3): (request: ControlRequest) => Promise<ControlReply> {
-  const primitives = { ...memoryPrimitives(buckets), clusterVersion: () => Promise.resolve(version) };
+/** The router of a cluster over `buckets`. */
+export function clusterRouter(buckets: Map<string, MemoryBucket>): (request: ControlRequest) => Promise<ControlReply> {
+  const primitives = memoryPrimitives(buckets);
   const identities = new IdentityStore(primitives);
   const owner = { id: 'owner-id', displayName: 'owner' };
   return s3Router({ primitives, owner, region: 'us-east-1', identities, network: () => sampleConfig() }, () => undefined);

@@ -185,24 +185,19 @@ function routerOver(primitives: Primitives, more: Partial<S3Service> = {}): Send
 async function run(request: ControlRequest, fault?: { readonly call: number; readonly text: string }): Promise<Run> {
   const buckets = sampleBuckets();
   const calls: (keyof Primitives)[] = [];
-  // Links explain a failure by the cluster version.
-  const clusterVersion = async (): Promise<number> => (request.query.has('remote') ? 3 : 7);
-  const primitives = new Proxy(
-    { ...memoryPrimitives(buckets), clusterVersion },
-    {
-      get: (memory, name: keyof Primitives) => {
-        // `await` asks for `then`.
-        if (!(name in memory)) return undefined;
-        const call = memory[name] as (...values: readonly unknown[]) => Promise<unknown>;
-        return async (...values: readonly unknown[]) => {
-          // A flush only waits.
-          calls.push(request.query.has('remote-flush') ? 'readLinks' : name);
-          if (calls.length - 1 === fault?.call) throw new EngineError('ServiceUnavailable', fault.text);
-          return await call(...values);
-        };
-      },
+  const primitives = new Proxy(memoryPrimitives(buckets), {
+    get: (memory, name: keyof Primitives) => {
+      // `await` asks for `then`.
+      if (!(name in memory)) return undefined;
+      const call = memory[name] as (...values: readonly unknown[]) => Promise<unknown>;
+      return async (...values: readonly unknown[]) => {
+        // A flush only waits.
+        calls.push(request.query.has('remote-flush') ? 'readLinks' : name);
+        if (calls.length - 1 === fault?.call) throw new EngineError('ServiceUnavailable', fault.text);
+        return await call(...values);
+      };
     },
-  );
+  });
   return { reply: await routerOver(primitives)(request), calls };
 }
 
@@ -269,10 +264,4 @@ test('the retry of any operation finishes it, whichever write has failed', async
           assert.deepEqual((await retry(request, fault)).state, state, `${operation.name} ${JSON.stringify(fault)}`);
         }
     }
-});
-
-test('a link that fails while the cluster has older nodes has that as its Reason', async () => {
-  const [request = assert.fail()] = requests.PutBucketRemote ?? [];
-  const call = (await run(request)).calls.indexOf('linkBucket');
-  assert.match((await run(request, { call, text: 'other words' })).reply.body, /other words.*<Reason>OlderNodes</s);
 });

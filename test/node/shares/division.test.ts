@@ -148,13 +148,3 @@ test('two halves keep their shares, and a node that had next to none gets the id
   indebted.run(5, flood);
   assertNear(indebted.run(30, flood), 1, 'cut off while the first burst is repaid');
 });
-
-test('members of a release without rate limits are not the allocator', () => {
-  const cluster = clusterOf(8);
-  for (const id of [0, 1]) cluster.node(id).isOld = true;
-  // Node 2 has no demand, so it never finds out by itself.
-  const load = openLoop(cluster, 10, (chance) => 6 + Math.floor(chance * 2));
-  assertKeepsLimit(cluster, load, 'beside old members');
-  cluster.node(0).isOld = false;
-  assertKeepsLimit(cluster, load, 'after an upgrade');
-});

@@ -14,7 +14,7 @@ type Node = { readonly server: FastifyInstance; readonly service: ShareService }
 
 const SILENT_LOG = { info: () => undefined, warn: () => undefined };
 
-/** Four connected nodes, of which node 0 lacks the route, as in release 0.5.0. */
+/** Four connected nodes. */
 async function startNodes(context: TestContext): Promise<Node[]> {
   const sample = nodeState().config();
   const ports = new Map<number, number>();
@@ -22,7 +22,7 @@ async function startNodes(context: TestContext): Promise<Node[]> {
   const start = async (id: number): Promise<Node> => {
     const state = nodeState({ config: () => ({ ...sample, node: { ...sample.node, id }, nodes: members() }) });
     const [server, service] = [await createAdminServer(state), new ShareService(state, SILENT_LOG)];
-    if (id > 0) await service.addRoute(server);
+    await service.addRoute(server);
     await server.listen({ host: '127.0.0.1', port: 0 });
     ports.set(id, (server.server.address() as AddressInfo).port);
     service.seePeers([0, 1, 2, 3, 9].map((node) => ({ node, connected: true })));
@@ -35,7 +35,7 @@ async function startNodes(context: TestContext): Promise<Node[]> {
   return await Promise.all([0, 1, 2, 3].map(start));
 }
 
-test('the only busy node gets the whole limit from the lowest member that has the route', async (context) => {
+test('the only busy node gets the whole limit from the lowest member', async (context) => {
   const nodes = await startNodes(context);
   let applied: { idleShare: number; shares: readonly RawRateShare[] } | undefined;
   nodes[3]?.service.start({
@@ -57,11 +57,12 @@ test('the route needs the token and a valid report, and only the allocator answe
     return `${response?.statusCode} ${response?.body}`;
   };
   const claim = { limit: 'bytes bucket logs', usedSeconds: 0, elapsedSeconds: 1, isThrottled: false };
-  const report = { node: 3, unsupported: [0], claims: [claim] };
-  assert.match(await post(1, report), /^200 {"grants":\[{"share":/);
-  assert.match(await post(1, report, 'wrong'), /^401/);
-  assert.match(await post(1, { ...report, claims: [{ ...claim, usedSeconds: -1 }] }), /^400 .*claims\/0\/usedSeconds/);
+  // As a node of 0.6.0 sends it.
+  const report = { node: 3, unsupported: [], claims: [claim] };
+  assert.match(await post(0, report), /^200 {"grants":\[{"share":/);
+  assert.match(await post(0, report, 'wrong'), /^401/);
+  assert.match(await post(0, { ...report, claims: [{ ...claim, usedSeconds: -1 }] }), /^400 .*claims\/0\/usedSeconds/);
   assert.match(await post(2, report), /^409/);
-  nodes[1]?.service.seePeers([{ node: 3, connected: true }]);
-  assert.match(await post(1, report), /^409/);
+  nodes[0]?.service.seePeers([{ node: 3, connected: true }]);
+  assert.match(await post(0, report), /^409/);
 });

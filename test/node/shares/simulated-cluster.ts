@@ -15,8 +15,6 @@ export class SimulatedNode {
   allocator: Allocator;
   /** Nodes reach each other if they are on the same side. */
   side = 0;
-  /** Runs a release without rate limits. */
-  isOld = false;
   granted = 0;
   refusals = 0;
   readonly phaseMs: number;
@@ -151,7 +149,7 @@ export class SimulatedCluster {
       for (const [id, node] of this.nodes.entries()) {
         node.step();
         if ((this.#nowMs + node.phaseMs) % STATUS_PERIOD_MS === 0) node.allocator.see(this.#view(id));
-        if ((this.#nowMs + node.phaseMs) % SAMPLE_PERIOD_MS === 0 && !node.isOld) this.#tick(id);
+        if ((this.#nowMs + node.phaseMs) % SAMPLE_PERIOD_MS === 0) this.#tick(id);
       }
     }
     return (granted() - before) / seconds / this.limit.perSecond;
@@ -178,12 +176,7 @@ export class SimulatedCluster {
     this.messages += elected === id ? 0 : 1;
     const receiver = this.node(elected);
     if (receiver.side !== side) return;
-    if (receiver.isOld) {
-      allocator.noteUnsupported(elected, this.#nowMs);
-      this.#report(id, claims);
-      return;
-    }
-    const reply = receiver.allocator.answer({ node: id, unsupported: allocator.unsupported, claims }, this.#nowMs);
+    const reply = receiver.allocator.answer({ node: id, claims }, this.#nowMs);
     if (reply !== undefined) holdings.accept(claims, reply.grants, this.#nowMs);
   }
 }

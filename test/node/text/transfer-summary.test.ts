@@ -56,7 +56,7 @@ test('flows, paths and reasons of newer nodes are shown by their names, and olde
     '    75% storm: this release does not know the reason',
     '    Remedy: look it up in the manual of the newest node',
     '  backup, 1.0 GiB: 100% tape',
-    '  not counted: 2 nodes without a response, or with release 0.4.0 or older',
+    '  not counted: 2 nodes without a response',
   ]);
   assert.deepEqual(transferLines(summarizeTransfers([[]], 'file')), ['Data paths, last 15 minutes:', '  no transfers']);
 });

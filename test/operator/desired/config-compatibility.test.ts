@@ -1,24 +1,23 @@
-/**
- * Nodes of 0.1.0 accept the configuration that this operator writes. Keys that they don't know are in a file that they don't
- * read.
- */
+/** Nodes of 0.6.0 accept the configuration that this operator writes. Keys that they may not know are in a file of their own. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { parse } from 'smol-toml';
 import { check, describeProblem } from '../../../node/config/check.ts';
 import { SHARED_FILE } from '../../../node/config/file.ts';
-import type { NodeConfig } from '../../../node/config/schema.ts';
-import { namesOf, splitConfig } from '../../../operator/desired/config-compatibility.ts';
+import { type NodeConfig, NodeConfigSchema } from '../../../node/config/schema.ts';
+import { splitConfig } from '../../../operator/desired/config-compatibility.ts';
 import { planCluster } from '../../../operator/plan/members/plan-cluster.ts';
 import { sampleCandidates, sampleCluster, samplePlanInput } from '../sample-cluster.ts';
 
-/** The configuration schema of 0.1.0. */
-const baseSchema = JSON.parse(readFileSync(new URL('../../fixtures/node-config-0.1.0.json', import.meta.url), 'utf8')) as {
+type Table = { readonly properties?: object };
+
+/** The configuration schema of 0.6.0. */
+const baseSchema = JSON.parse(readFileSync(new URL('../../fixtures/node-config-0.6.0.json', import.meta.url), 'utf8')) as {
   readonly properties: Readonly<Record<string, object>>;
 };
 
-/** The configuration that a node of 0.1.0 reads. */
+/** The part of the configuration in which a node refuses unknown keys. */
 function readAsBase(files: Readonly<Record<string, string>>, name: string): unknown {
   const own = files[name] ?? '';
   const [top = ''] = own.split(/^\[/m, 1);
@@ -50,7 +49,7 @@ const resources: Readonly<Record<string, Parameters<typeof sampleCluster>[0]>> =
 };
 
 for (const [name, change] of Object.entries(resources)) {
-  test(`a resource ${name} gives files that 0.1.0 takes`, () => {
+  test(`a resource ${name} gives files that 0.6.0 takes`, () => {
     const input = samplePlanInput(sampleCluster(change), sampleCandidates(4));
     const result = planCluster({ ...input, secrets: { ...input.secrets, peerTls } });
     assert.ok(result.kind === 'apply', JSON.stringify(result));
@@ -70,18 +69,13 @@ test('later keys are separated, both in existing tables and in new ones', () => 
   const { base, later } = splitConfig(config);
   assert.deepEqual(base, { cluster: { id: 'x' }, s3: { domains: ['a'] }, nodes: [{ id: 0 }] });
   assert.deepEqual(later, { s3: { certificate_file: '/tls.crt' }, users: { backend: 'file' } });
-  assert.deepEqual(namesOf(later), ['s3.certificate_file', 'users']);
 });
 
-test('what counts as known is what 0.1.0 knows', () => {
-  const everything = Object.fromEntries(
-    Object.entries(baseSchema.properties).map(([name, schema]) => {
-      const { properties } = schema as { readonly properties?: object };
-      return [name, properties === undefined ? [] : { ...properties, later: 1 }];
-    }),
-  );
-  const { base, later } = splitConfig(everything as unknown as NodeConfig);
-  const tables = Object.entries(everything).filter(([, value]) => !Array.isArray(value));
-  assert.deepEqual(Object.keys(base), Object.keys(everything));
-  assert.deepEqual(later, Object.fromEntries(tables.map(([name]) => [name, { later: 1 }])));
+test('no key that is added after 0.6.0 is a base key', () => {
+  const tables = Object.entries(NodeConfigSchema.properties).map(([name, schema]) => [name, (schema as Table).properties ?? []]);
+  for (const [name, table] of Object.entries(splitConfig(Object.fromEntries(tables) as NodeConfig).base)) {
+    const known = baseSchema.properties[name] as Table | undefined;
+    assert.ok(known !== undefined, name);
+    for (const key of Object.keys(table as object)) assert.ok(key in (known.properties ?? {}), `${name}.${key}`);
+  }
 });

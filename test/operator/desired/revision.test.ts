@@ -21,7 +21,7 @@ const changes = (change: object, ...devices: readonly string[]): string[] => cha
 
 test('fields that pods run with are named when they change', () => {
   assert.deepEqual(changes({}), []);
-  assert.deepEqual(changes({ version: '0.2.0' }), ['image']);
+  assert.deepEqual(changes({ version: '0.6.1' }), ['image']);
   assert.deepEqual(changes({ io: { cores: 3 }, pod: { runAsUser: 7, env: [{ name: 'A', value: 'b' }] } }).toSorted(), [
     'io.cores',
     'pod.env',
@@ -75,6 +75,5 @@ test('the revision stays while the fields stay, regardless of who chose it', () 
   const fresh = chooseRevision(fields, undefined);
   assert.match(fresh, /^[0-9a-f]{16}$/);
   assert.equal(chooseRevision(fields, { revision: 'theirs', fields }), 'theirs');
-  assert.equal(chooseRevision(fields, { revision: 'of 0.1.0', fields: undefined }), 'of 0.1.0');
-  assert.notEqual(chooseRevision(fieldsOf({ version: '0.2.0' }), { revision: 'theirs', fields }), 'theirs');
+  assert.notEqual(chooseRevision(fieldsOf({ version: '0.6.1' }), { revision: 'theirs', fields }), 'theirs');
 });

@@ -14,8 +14,6 @@ import type { NodeConfig } from '../../../node/config/schema.ts';
 import { engineConfig } from '../../../node/engine/engine-config.ts';
 import { assessSet, type SetFacts } from '../../../node/layout/health.ts';
 import { withHash } from '../../../node/layout/moves.ts';
-import { nextLayout } from '../../../node/layout/next-layout.ts';
-import type { NodeReport } from '../../../node/layout/progress.ts';
 import { whyNotStopped } from '../../../node/layout/safety.ts';
 import { factsByOwners } from '../../../node/layout/slot-reports.ts';
 import { whyNotSuccessor } from '../../../node/layout/succession.ts';
@@ -24,7 +22,6 @@ import { decodeLayout, desiredLayout } from '../../../operator/desired/layout.ts
 import { sharingGroups } from '../../../operator/desired/sharing.ts';
 import { planCluster } from '../../../operator/plan/members/plan-cluster.ts';
 import { hostText } from '../../node/config/host-text.ts';
-import { FIRST, pool, reportsOf } from '../../node/layout/pool-fixture.ts';
 import { sampleCandidates, sampleCluster, samplePlanInput, wholeConfigs } from '../sample-cluster.ts';
 
 const DEFAULT = { setSize: 16, parity: 4 };
@@ -59,7 +56,7 @@ function factsOf({ layout }: typeof minimal, down: readonly number[]): SetFacts 
   const [set] = decodeLayout(layout).sets;
   assert.ok(set !== undefined);
   const slots = set.slots.map(({ node, drive }, slot) => {
-    return { slot, nodeId: node, drive, state: down.includes(node) ? 'Unreachable' : 'Serving', heal: 'Whole' };
+    return { slot, nodeId: node, drive, state: down.includes(node) ? 'Unreachable' : 'Serving', redundancy: 'Redundant' };
   });
   const reports = slots.map(({ nodeId }) => ({ nodeId, slots }));
   return factsByOwners(set, reports);
@@ -134,19 +131,6 @@ test('a set stays writable with one more node down, but restarts and drains do n
   const six = { count: 6, names: ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'] };
   assert.equal(whyNotStopped([factsOf(planOf(MINIMAL, six), [])], restart), undefined);
   assert.equal(whyNotStopped([factsOf(planOf(DEFAULT, six), [])], restart)?.reason, 'LayoutCannotSpareNode');
-});
-
-test('such a pool joins only once every node has reported that it supports it', () => {
-  const added = pool('b', { sets: decodeLayout(minimal.layout).sets });
-  const outcome = (reports: readonly NodeReport[]): string => {
-    const { layout, pools } = nextLayout(FIRST, [pool('a'), added], reports);
-    return `${layout.epoch} ${pools[1]?.reason ?? layout.sets.at(-1)?.writeQuorum}`;
-  };
-  const older = reportsOf(FIRST);
-  const newer = older.map((report) => ({ ...report, supportsWriteQuorum: true }));
-  assert.equal(outcome([...older.slice(0, 1), ...newer.slice(1)]), '1 UpgradeRequired');
-  assert.equal(outcome(newer.slice(1)), '1 WaitingForNodes');
-  assert.equal(outcome(newer), '2 13');
 });
 
 test('hosts choose it for a pool, and cannot change it once they have formed a cluster', () => {

@@ -156,7 +156,6 @@ export class LargeFleet {
       sets: mergeSetViews(this.layout, { views, nowMs: this.#nowMs, nodes: members.length }),
       members,
       templates: { p0: { revision: 'new', restartFields: '' } },
-      lastTemplates: new Map(),
       configHashes: new Map(),
       growing: new Set(),
       recorded: this.#recorded,

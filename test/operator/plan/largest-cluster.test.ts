@@ -54,7 +54,7 @@ test('256 nodes with 16 drives: every object fits, a steady pass changes nothing
   const pods = members.map(({ nodeName }) => samplePod(nodeName, { revision }));
   const observe = (snapshot: Snapshot, away: readonly number[]): Snapshot => {
     const answers = [...answersOf(snapshot.cluster.status, { away: new Set(away), nowMs: NOW_MS })].map(
-      ([id, answer]) => [id, { ...answer, config: undefined, info: answer.info && { ...answer.info, version: '0.2.0' } }] as const,
+      ([id, answer]) => [id, { ...answer, config: undefined, info: answer.info && { ...answer.info, version: '0.6.1' } }] as const,
     );
     return { ...snapshot, pods, answers: new Map(answers) };
   };

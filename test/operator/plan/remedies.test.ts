@@ -150,14 +150,6 @@ const poolChanges: readonly Problem<GrowingFleet>[] = [
     remedies: { 'the pool is corrected': [(fleet) => fleet.setPools(P0, withNodes(4)), 'p0 Active, p1 Active'], ...REMOVED },
   },
   {
-    reason: 'UpgradeRequired',
-    cause: (fleet) => {
-      fleet.clusterVersion = 2;
-      fleet.setPools(P0, P1);
-    },
-    remedies: { 'all nodes are upgraded': [(fleet) => Object.assign(fleet, { clusterVersion: 3 }), 'p0 Active, p1 Active'], ...REMOVED },
-  },
-  {
     reason: 'WaitingForNodes',
     cause: (fleet) => {
       fleet.away.add(5);

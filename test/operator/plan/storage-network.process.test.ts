@@ -34,17 +34,6 @@ test('naming it changes the configuration of the nodes, and no template', () => 
   assert.deepEqual(revisionsOf(planPass(named)), revisionsOf(planPass(running)));
 });
 
-test('nodes of 0.4.0 are not restarted for the empty table that they read, but for a key that they know', () => {
-  const later = { hash: '', ignored: ['network.storage_networks'] };
-  const rolloutWith = (restartKeys: string[]): unknown => {
-    const answers = [...named.answers].map(
-      ([id, answer]) => [id, { ...answer, config: answer.config && { ...answer.config, restartKeys, later } }] as const,
-    );
-    return planPass({ ...named, answers: new Map(answers) }).status.rollout?.total;
-  };
-  assert.deepEqual([rolloutWith(['network']), rolloutWith(['network.rdma'])], [undefined, 4]);
-});
-
 test('a member keeps its address while its node starts, and loses it if the ready node has none', () => {
   const reported = reporting(named, onStorage);
   const without = reporting(carryOut(reported, planPass(reported)), () => ({}));

@@ -12,8 +12,8 @@ import { bucketPasses } from './bucket-passes.ts';
 const GIB = 2 ** 30;
 const BASE: BucketSpec = { clusterRef: { name: 'lake' }, deletionPolicy: 'Retain' };
 
-function operatorOver(buckets: Map<string, MemoryBucket>, { version = 3, isHome = false, hidesKind = false } = {}) {
-  const send = clusterRouter(buckets, version);
+function operatorOver(buckets: Map<string, MemoryBucket>, { isHome = false, hidesKind = false } = {}) {
+  const send = clusterRouter(buckets);
   const writes: string[] = [];
   const storage: StorageClient = {
     s3: async ({ method, path, query = '', body = '' }) => {
@@ -90,12 +90,10 @@ test('a cache bucket of no namespace is adopted with the limits of the spec', as
   assert.deepEqual([bucket.settings.get('namespace')?.text, bucket.cache], ['team', { maxBytes: 2 * GIB, maxAgeSeconds: 0 }]);
 });
 
-test('nothing is created during an upgrade, or with limits out of range', async () => {
-  const upgrading = operatorOver(new Map(), { version: 2 });
-  await assert.rejects(upgrading.pass({ cache: { maxBytes: GIB } }), { status: 501 });
+test('nothing is created with limits out of range', async () => {
   const { pass, writes } = operatorOver(new Map());
   const { reason, message } = await pass({ cache: { maxBytes: '1Ki' } });
-  assert.deepEqual([reason, upgrading.writes, writes], ['SettingRefused', [], []]);
+  assert.deepEqual([reason, writes], ['SettingRefused', []]);
   assert.match(message, /spec\.cache\.maxBytes.*1Ki.*at least 1MiB/);
 });
 

@@ -1,4 +1,4 @@
-/** The options of `spec.remote` against the control plane's router, and against a node of 0.4.0, which knows fewer of them. */
+/** The options of `spec.remote` against the control plane's router. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AwsError } from '../../../node/client/aws-client.ts';
@@ -11,17 +11,13 @@ import { emptyBucket, type MemoryBucket, memoryPrimitives } from '../../node/s3/
 import { controlRequest, documentOf } from '../../node/s3/s3-fixture.ts';
 import { bucketPasses } from './bucket-passes.ts';
 
-const NEWER_ELEMENTS = /<(Guard|Eviction|Proof|RemoteExpiration)>[^<]*<\/\1>/g;
-
-function bucketWith(link: Link | undefined, { isOlder = false } = {}) {
+function bucketWith(link: Link | undefined) {
   const stored: MemoryBucket = { ...emptyBucket(), link };
   const send = linkRouter(memoryPrimitives(new Map([['sets', stored]])));
   const storage: StorageClient = {
     s3: async ({ method, path, query = '', body = '' }) => {
-      const reply = await send(
-        controlRequest(method, `${path}?${query}`, { body: isOlder ? body.replace(NEWER_ELEMENTS, '<Unknown/>') : body }),
-      );
-      if (reply.status < 400) return isOlder ? reply.body.replace(NEWER_ELEMENTS, '') : reply.body;
+      const reply = await send(controlRequest(method, `${path}?${query}`, { body }));
+      if (reply.status < 400) return reply.body;
       const error = documentOf(reply);
       throw new AwsError({ status: reply.status, code: String(error['Code']), message: String(error['Message']) });
     },
@@ -69,16 +65,4 @@ test('a Backup settles, and refuses the options of modes that import', async () 
     [await pass(spec), await pass(spec), await pass({ ...spec, guard: 'All' })],
     ['BucketLinked', undefined, 'SettingRefused'],
   );
-});
-
-test('an older node takes a spec without the newer options, and one with them is reported', async () => {
-  const { pass } = bucketWith(undefined, { isOlder: true });
-  assert.deepEqual([await pass(), await pass()], ['BucketLinked', undefined]);
-  const specs: readonly Partial<LinkSpec>[] = [
-    { guard: 'Uploads' },
-    { eviction: 'KeepCached' },
-    { proof: 'Download' },
-    { remoteExpirations: [{ days: 1 }] },
-  ];
-  for (const spec of specs) assert.equal(await pass(spec), 'NodesTooOld', JSON.stringify(spec));
 });

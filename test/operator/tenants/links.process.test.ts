@@ -1,7 +1,7 @@
 /** Passes over an OpenLakeBucket with `spec.remote`, against a real node whose remote is another one. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { AwsError, type AwsRequest } from '../../../node/client/aws-client.ts';
+import { type AwsRequest } from '../../../node/client/aws-client.ts';
 import { putLinkRequest, readLink, sendStep } from '../../../node/client/link-requests.ts';
 import type { BucketSpec, LinkSpec } from '../../../operator/api/bucket.ts';
 import type { OpenLakeCluster } from '../../../operator/api/cluster.ts';
@@ -116,14 +116,6 @@ test('restoring spec.remote cancels an unlink that has begun', async () => {
   isUnlinking = true;
   await pass(link('ReadOnly'));
   assert.equal(isUnlinking, false);
-});
-
-test('a cluster with older nodes is not taken for a remote that is down', async () => {
-  const message = 'a node runs a release that does not support linked buckets, or has not been reached yet';
-  const refusal = new AwsError({ status: 503, code: 'ServiceUnavailable', message });
-  const s3: StorageClient['s3'] = (request) => (isLinking(request) ? Promise.reject(refusal) : storage.s3(request));
-  const { pass, link } = resource('mixed', { client: { ...storage, s3 } });
-  assert.equal((await pass(link('Backup'))).reason, 'NodesTooOld');
 });
 
 test("an administrator's link is neither ended nor emptied through", async () => {

@@ -18,7 +18,7 @@ const linked = (mode: LinkSpec['mode'], more: Partial<LinkSpec> = {}) => ({
 const failure = (status: number, code: string): AwsError => new AwsError({ status, code, message: code });
 
 async function bucketWith(first: Partial<BucketSpec>) {
-  const send = clusterRouter(new Map(), 3);
+  const send = clusterRouter(new Map());
   const link = {
     options: undefined as LinkOptions | undefined,
     status: { State: 'Synced', Imported: true, DifferenceCount: 0, PendingObjects: 0 },

@@ -6,7 +6,7 @@ import { type JSX, useState } from 'react';
 import type { BucketUsage } from '../../../cluster-api/contract.ts';
 import { messageOf } from '../../../text/message-of.ts';
 import type { Api } from '../api/api.ts';
-import { bucketListQuery, isCache } from '../buckets/usage.ts';
+import { bucketListQuery } from '../buckets/usage.ts';
 import { bucketStatements, policyOf } from '../policy/templates.ts';
 import { useConsole } from '../session/context.ts';
 import { readFolder, readLocation, splitLocation } from '../ui/typed-paths.ts';
@@ -131,7 +131,7 @@ export function GiveKeyForm({ close }: { readonly close: () => void }): JSX.Elem
           In the folder, * and ? are not wildcards but part of its name.
         </Text>
       )}
-      {known !== undefined && isCache(known) && (
+      {known !== undefined && known.isCache && (
         <Alert color="yellow" role="note" p="sm">
           This is a cache bucket: any object can disappear at any time.
         </Alert>

@@ -17,7 +17,7 @@ import { ConnectTab } from './connect-tab.tsx';
 import { CreateBucketButton } from './create-bucket.tsx';
 import { LinkSection } from './link-parts.tsx';
 import { SettingsTab } from './settings/settings-tab.tsx';
-import { bucketPath, bucketQuery, cacheText, isCache, REFRESH_MS, totalBytes, type Usage } from './usage.ts';
+import { bucketPath, bucketQuery, cacheText, REFRESH_MS, totalBytes, type Usage } from './usage.ts';
 import { BucketBadges, CacheNote, hiddenBytesText, IncompleteNote, LimitBar } from './usage-parts.tsx';
 
 export type BucketTab = 'objects' | 'settings' | 'connect';
@@ -38,7 +38,7 @@ function traitsOf(bucket: BucketUsage): Traits {
   const { versioning = 'Unknown', settings = [], link } = bucket;
   return {
     versioning,
-    isCache: isCache(bucket),
+    isCache: bucket.isCache,
     hasObjectLock: settings.includes('object-lock'),
     isReadOnly: link?.mode === 'ReadOnly',
     mirrorsDeletes: link?.mirrorsDeletes === true,
@@ -87,7 +87,7 @@ export function BucketPage({ name, tab }: { readonly name: string; readonly tab:
       </Page>
     );
   }
-  const bucket: BucketUsage = data?.buckets[0] ?? { name, createdMs: 0, usage: null, namespace: null };
+  const bucket: BucketUsage = data?.buckets[0] ?? { name, createdMs: 0, isCache: false, usage: null, namespace: null };
   const { usage } = bucket;
   return (
     <Page
@@ -99,7 +99,7 @@ export function BucketPage({ name, tab }: { readonly name: string; readonly tab:
     >
       <ErrorAlert error={error} title="The usage could not be read" />
       {data?.isComplete === false && <IncompleteNote />}
-      {isCache(bucket) && <CacheNote usage={usage} />}
+      {bucket.isCache && <CacheNote usage={usage} />}
       {bucket.link !== undefined && <LinkSection link={bucket.link} />}
       <Tabs value={tab} activateTabWithKeyboard={false} onChange={openTab}>
         <Tabs.List aria-label="Bucket">

@@ -60,11 +60,6 @@ export function CreateBucketButton({ name }: { readonly name?: string }): JSX.El
 }
 
 async function createCache(api: Api, Bucket: string, values: Values): Promise<void> {
-  // An older release would store the tags, and create a durable bucket.
-  const description = await api.request({ method: 'GET', path: '/', query: [['openlake', '']] });
-  const { features } = (await description.json()) as { readonly features: readonly string[] };
-  if (!features.includes('cache'))
-    throw new Error('This cluster does not support cache buckets. If it is being upgraded, try again afterwards.');
   const limits = { [CACHE_SIZE_TAG]: CACHE_SIZE.read(values['cacheSize']), [CACHE_AGE_TAG]: CACHE_AGE.read(values['cacheAge']) };
   const Tags = Object.entries(limits).flatMap(([Key, limit]) => (limit === undefined ? [] : [{ Key, Value: String(limit) }]));
   await api.s3.send(new CreateBucketCommand({ Bucket, CreateBucketConfiguration: { Tags } }));

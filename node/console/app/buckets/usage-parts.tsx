@@ -6,7 +6,7 @@ import type { BucketUsage } from '../../../cluster-api/contract.ts';
 import { KubernetesBadge, StatusBadge } from '../ui/badges.tsx';
 import { countOf, formatBytes, formatPercent } from '../ui/format.ts';
 import { LinkBadges } from './link-parts.tsx';
-import { isCache, tightestLimit, type Usage } from './usage.ts';
+import { tightestLimit, type Usage } from './usage.ts';
 
 const NEARLY_FULL_RATIO = 0.9;
 
@@ -15,7 +15,7 @@ export function BucketBadges({ bucket }: { readonly bucket: BucketUsage }): JSX.
   const isFull = usage?.cache === null && (tightestLimit(usage)?.ratio ?? 0) >= 1;
   return (
     <>
-      {isCache(bucket) && (
+      {bucket.isCache && (
         <StatusBadge>
           <Zap size={12} aria-hidden /> Cache
         </StatusBadge>

@@ -24,16 +24,11 @@ export function totalBytes({ bytes, noncurrentVersionBytes, uploadBytes }: Usage
   return bytes + noncurrentVersionBytes + uploadBytes;
 }
 
-/** Older nodes tell it only with the usage. */
-export function isCache(bucket: BucketUsage): boolean {
-  return bucket.isCache ?? (bucket.usage?.cache ?? null) !== null;
-}
-
 const hitRatio = (found: number, missed: number, noun: string): readonly string[] =>
   found + missed === 0 ? [] : [`${formatPercent(found / (found + missed))} of ${noun}`];
 
 /** Both hit ratios, because a client that looks up its keys first gets only those that it found, and what they leave out. */
-export function cacheText({ hits, misses, lookupHits, lookupMisses, declined = 0, unavailableDrives = 0 }: CacheUsage): string {
+export function cacheText({ hits, misses, lookupHits, lookupMisses, declined, unavailableDrives }: CacheUsage): string {
   const ratios = [...hitRatio(lookupHits, lookupMisses, 'lookups'), ...hitRatio(hits, misses, 'GETs')];
   const reads = ratios.length === 0 ? 'No reads counted' : `${ratios.join(' and ')} hit`;
   const omitted = unavailableDrives === 0 ? '' : `, without the misses of ${countOf(unavailableDrives, 'unavailable drive')}`;

@@ -61,7 +61,7 @@ export function NodeDetails({ node, sets, onSelectSet }: NodeProps): JSX.Element
       </dl>
       {node.details === null && (
         <Text c="dimmed" size="sm">
-          This node has not reported its version, RDMA and TLS. {node.state !== 'Unreachable' && 'Nodes of older releases never do.'}
+          This node has not reported its version, RDMA and TLS.
         </Text>
       )}
       <DriveTable heading="Erasure set" rows={rows} nodeReason={node.reason} />

@@ -12,14 +12,7 @@ export const bucketArn = (bucket: string): string => `arn:aws:s3:::${bucket}`;
 export const objectArn = (bucket: string, key: string): string => `arn:aws:s3:::${bucket}/${key}`;
 
 async function outcomesOf(api: Api, queries: readonly PermissionQuery[]): Promise<readonly PermissionResult['outcome'][]> {
-  const ask = (Permissions: readonly PermissionQuery[]) =>
-    api.call('GetPermissions', { Permissions }).catch((error: unknown) => {
-      // A node of an earlier release knows only literal questions.
-      if (!(error instanceof Error && error.name === 'ValidationError' && Permissions.some((one) => 'hasWildcards' in one))) throw error;
-      return api.call('GetPermissions', {
-        Permissions: Permissions.map(({ action, resource, context = {} }) => ({ action, resource, context })),
-      });
-    });
+  const ask = (Permissions: readonly PermissionQuery[]) => api.call('GetPermissions', { Permissions });
   const starts = Array.from({ length: Math.ceil(queries.length / MAX_PERMISSIONS) }, (_, index) => index * MAX_PERMISSIONS);
   const batches = await Promise.all(starts.map((start) => ask(queries.slice(start, start + MAX_PERMISSIONS))));
   return batches.flatMap(({ results }) => results.map(({ outcome }) => outcome));

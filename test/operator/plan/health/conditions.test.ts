@@ -1,22 +1,25 @@
 /** What the resource and `kubectl openlake status` say of faults that only a drive's own node knows. */
 import assert from 'node:assert/strict';
-import http from 'node:http';
 import { test } from 'node:test';
 import { Registry } from 'prom-client';
 import type { SlotReport } from '../../../../node/layout/slot-reports.ts';
 import { describeCluster } from '../../../../operator/cli/kube/describe-cluster.ts';
 import { createClusterMetrics } from '../../../../operator/main/cluster-metrics.ts';
-import { fetchSetHealth } from '../../../../operator/observe/admin-client.ts';
 import { planPass } from '../../../../operator/plan/pass.ts';
-import { listen } from '../../../node/listen.ts';
-import { NOW_MS, revisionsOf, runningSnapshot, withOwnSlots } from '../../sample-snapshot.ts';
+import { revisionsOf, runningSnapshot, withOwnSlots } from '../../sample-snapshot.ts';
 import { condition, withSpec } from '../pass-views.ts';
 
 const running = runningSnapshot();
 
 const CASES: readonly (readonly [slots: number, change: Partial<SlotReport>, ready: string, degraded: string, shown: RegExp])[] = [
-  [3, { heal: 'Blank' }, 'False SetsUnavailable', 'True SetsDegraded', /Failed, .*not all writable.*set 0 is Offline, 1 slots.*is Blank/s],
-  [1, { heal: 'Dirty' }, 'True Serving', 'True SetsDegraded', /0\/1 sets healthy, all writable.*is Backfilling/s],
+  [
+    3,
+    { redundancy: 'Blank' },
+    'False SetsUnavailable',
+    'True SetsDegraded',
+    /Failed, .*not all writable.*set 0 is Offline, 1 slots.*is Blank/s,
+  ],
+  [1, { redundancy: 'Backfilling' }, 'True Serving', 'True SetsDegraded', /0\/1 sets healthy, all writable.*is Backfilling/s],
   [2, { full: true }, 'False SetsFull', 'True SetsDegraded', /Degraded, .*not all writable.*set 0 is ReadOnly, 4 slots.*is full/s],
   [1, { unrecoverable: 10 }, 'True Serving', 'True ObjectsUnrecoverable', /0\/1 sets healthy.*at least 10 unrecoverable objects/s],
 ];
@@ -57,26 +60,4 @@ test('a rollout that a failed drive holds up is exported as blocked, so that the
   const registry = new Registry();
   createClusterMetrics(registry).show({ namespace: 'ns', name: 'a' }, { status, sets: [] });
   assert.match(await registry.metrics(), /^openlake_operator_rollout_blocked\{.*\} 1$/m);
-});
-
-test('nodes that report full drives and unrecoverable objects only on other routes are assessed alike', async () => {
-  const { members = [], layout } = running.cluster.status;
-  assert.ok(layout !== undefined);
-  const responses: Readonly<Record<string, object>> = {
-    '/v1/info': { drives: [{ index: 0, full: true }] },
-    '/v1/heal': { drives: [{ index: 0, irreparable: ['bucket/a', 'bucket/b'] }] },
-  };
-  await using stack = new AsyncDisposableStack();
-  const portOffsets: Record<string, number> = {};
-  for (const { id, nodeName } of members) {
-    const sets = running.answers.get(id)?.view?.sets;
-    const server = stack.use(http.createServer(({ url = '' }, response) => response.end(JSON.stringify(responses[url] ?? { sets }))));
-    portOffsets[nodeName] = await listen(server);
-  }
-  const local = members.map((member) => ({ ...member, address: '127.0.0.1' }));
-  const [set] = await fetchSetHealth(
-    { members: local, layout },
-    { adminPort: 0, portOffsets, token: '', timeoutMs: 120_000, nowMs: () => NOW_MS },
-  );
-  assert.deepEqual([set?.state, set?.full, set?.unrecoverable], ['ReadOnly', true, 2]);
 });

@@ -1,18 +1,21 @@
 /** The progress of healing in the status, with rounded numbers, so that it changes seldom. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { HealState, HealView } from '../../../../node/admin/schemas.ts';
+import { RELEASED_NAMES } from '../../../../node/admin/heal.ts';
+import type { HealView, Redundancy } from '../../../../node/admin/schemas.ts';
 import type { MemberStatus } from '../../../../operator/api/status.ts';
 import { describeProgress, progressOf, summarizeProgress } from '../../../../operator/plan/health/healing.ts';
 import { planPass } from '../../../../operator/plan/pass.ts';
 import { answersOf, NOW_MS, runningSnapshot } from '../../sample-snapshot.ts';
 
-function drive(index: number, state: HealState, seen: Partial<HealView['drives'][number]> = {}): HealView['drives'][number] {
+function drive(index: number, redundancy: Redundancy, seen: Partial<HealView['drives'][number]> = {}): HealView['drives'][number] {
   return {
     index,
     setId: 0,
     slot: index,
-    state,
+    redundancy,
+    state: RELEASED_NAMES[redundancy],
+    unrecoverable: [],
     reason: '',
     irreparable: [],
     objectsTotal: 0,
@@ -30,23 +33,23 @@ function drive(index: number, state: HealState, seen: Partial<HealView['drives']
   };
 }
 
-const heal = (...drives: HealView['drives']): HealView => ({ whole: false, drives, hintsHeld: 0 });
+const heal = (...drives: HealView['drives']): HealView => ({ fullyRedundant: false, whole: false, drives, hintsHeld: 0 });
 const words = (...drives: HealView['drives']): string | undefined => {
   const progress = progressOf(heal(...drives));
   return progress === undefined ? undefined : describeProgress(progress);
 };
 
 test('drives that lack something count, with all that waits for them', () => {
-  assert.equal(words(drive(0, 'Whole', { objectsTotal: 5 })), undefined);
+  assert.equal(words(drive(0, 'Redundant', { objectsTotal: 5 })), undefined);
   assert.equal(
-    words(drive(0, 'Healing', { objectsTotal: 37_456, hintsWaiting: 59_513 }), drive(1, 'Whole', { objectsTotal: 1_000_000 })),
+    words(drive(0, 'Healing', { objectsTotal: 37_456, hintsWaiting: 59_513 }), drive(1, 'Redundant', { objectsTotal: 1_000_000 })),
     '1 drive healing: 37000 objects done, about 60000 left',
   );
-  assert.equal(words(drive(0, 'Blank'), drive(1, 'Dirty')), '2 drives healing: 0 objects done, remainder unknown');
+  assert.equal(words(drive(0, 'Blank'), drive(1, 'Backfilling')), '2 drives healing: 0 objects done, remainder unknown');
 });
 
 test('a time estimate is reported only if every healing drive has a rate', () => {
-  const filled = drive(0, 'Dirty', { objectsTotal: 900, objectsLeft: 5_000, secondsLeft: 605 });
+  const filled = drive(0, 'Backfilling', { objectsTotal: 900, objectsLeft: 5_000, secondsLeft: 605 });
   assert.equal(words(filled), '1 drive healing: 900 objects done, about 5000 left, about 11 min');
   assert.equal(words(filled, drive(1, 'Healing', { hintsWaiting: 10 })), '2 drives healing: 900 objects done, about 5000 left');
 });

@@ -8,7 +8,8 @@ import { describeLinks } from '../../../../operator/plan/health/links.ts';
 const NOW_MS = Date.parse('2026-01-31T12:00:00Z');
 
 function view(bucket: string, state: string, more: Partial<LinkView> = {}): LinkView {
-  return { bucket, state, lagSeconds: 0, pendingObjects: 0, pendingDeletes: 0, pendingBytes: 0, ...more };
+  const faults = { stuckCount: 0, differenceCount: 0, unreadableCount: 0, verifiedMs: 0 };
+  return { bucket, state, lagSeconds: 0, pendingObjects: 0, pendingDeletes: 0, pendingBytes: 0, ...faults, ...more };
 }
 
 test('the plugin shows each link once, and those with a reason first', () => {

@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { DriveView, InfoView } from '../../../../node/admin/schemas.ts';
-import { describeMember, type ObservedMember } from '../../../../operator/plan/health/members.ts';
-import { checkConfig } from '../../../../operator/plan/health/newest-config.ts';
+import { describeMember } from '../../../../operator/plan/health/members.ts';
 import type { ObservedNode, ObservedPod } from '../../../../operator/plan/snapshot.ts';
 import { sampleNodes, samplePod } from '../../sample-snapshot.ts';
 
@@ -21,12 +20,11 @@ function describe(warnings: readonly (readonly string[] | undefined)[], more: Pa
       capacityBytes: 1,
       usedBytes: 0,
     } as const;
-    // Nodes of 0.1.0 do not report warnings.
     return { ...drive, durabilityClass: 'fua', ...(texts === undefined ? {} : { warnings: [...texts] }) };
   });
   const info = {
     node: { id: 0, name: 'node-0' },
-    version: '0.1.0',
+    version: '0.6.0',
     engine: { kind: 'uring', reason: '' },
     rdma: { loaded: false, reason: '', devices: [], declined: [], frames: [] },
     cores: 1,
@@ -105,14 +103,4 @@ test('a node that is not Ready is called that, whatever its pod looks like', () 
   const expected = ['Unreachable', 'NodeNotReady', 'node node-0 is not ready'];
   for (const pod of [undefined, samplePod('node-0'), samplePod('node-0', { deletedAtMs: 1 }), samplePod('node-0', { phase: 'Failed' })])
     assert.deepEqual(silent(pod, { node }), expected);
-});
-
-test('older nodes are reported for keys that the resource asks for, not for the namespace of the access log', () => {
-  const newest = { configHashes: new Map([[member.nodeName, 'a']]), laterConfig: { keys: [], hash: 'b' } };
-  const reasonFor = (...ignored: readonly string[]): string | undefined => {
-    const config = { hash: 'a', refusal: '', later: { hash: 'b', ignored } };
-    return checkConfig([{ member, answer: { config } } as unknown as ObservedMember], newest)?.reason;
-  };
-  assert.equal(reasonFor('log.access_log_namespace'), undefined);
-  assert.equal(reasonFor('log.access_log_namespace', 'network.rdma_client_networks'), 'ConfigNotUnderstood');
 });

@@ -42,11 +42,14 @@ test('a state needs two nodes that agree', () => {
 /** The view of a node that reports what its own drive lacks. */
 function healView(
   nodeId: number,
-  options: { readonly voting?: number; readonly heal?: string; readonly hintsHeld?: number } = {},
+  options: { readonly voting?: number; readonly redundancy?: string; readonly hintsHeld?: number } = {},
 ): NodeView {
-  const { voting = 4, heal = 'Whole', hintsHeld = 0 } = options;
+  const { voting = 4, redundancy = 'Redundant', hintsHeld = 0 } = options;
   const base = view(nodeId, voting);
-  const sets = base.sets.map((set) => ({ ...set, slots: set.slots.map((slot) => (slot.slot === nodeId ? { ...slot, heal } : slot)) }));
+  const sets = base.sets.map((set) => ({
+    ...set,
+    slots: set.slots.map((slot) => (slot.slot === nodeId ? { ...slot, redundancy } : slot)),
+  }));
   return { ...base, sets, hintsHeld };
 }
 
@@ -56,10 +59,10 @@ test('a version may have W shards until all slots are fully redundant and no hin
   assert.deepEqual([all.minShards, all.healing], [4, '']);
   const hinted = merged(nodes.map((node) => healView(node, { hintsHeld: node === 2 ? 7 : 0 })));
   assert.deepEqual([hinted.minShards, hinted.healing], [3, '7 missed writes are not healed yet']);
-  const catchingUp = merged(nodes.map((node) => healView(node, { heal: node === 1 ? 'Healing' : 'Whole' })));
+  const catchingUp = merged(nodes.map((node) => healView(node, { redundancy: node === 1 ? 'Healing' : 'Redundant' })));
   assert.deepEqual([catchingUp.minShards, catchingUp.healing], [3, 'slot 1 is Healing']);
   // A replaced drive counts as empty until it is filled.
-  const blank = merged(nodes.map((node) => healView(node, { heal: node < 2 ? 'Dirty' : 'Whole' })));
+  const blank = merged(nodes.map((node) => healView(node, { redundancy: node < 2 ? 'Backfilling' : 'Redundant' })));
   assert.equal(blank.minShards, 2);
   // Nodes that do not report it, and slots that do not serve.
   assert.deepEqual(merged(nodes.map((node) => view(node, 4))).minShards, 3);
@@ -67,7 +70,8 @@ test('a version may have W shards until all slots are fully redundant and no hin
   assert.deepEqual(merged([healView(0)]).minShards, 0);
 });
 
-const withBlank = (blank: number) => merged([0, 1, 2, 3].map((node) => healView(node, { heal: node < blank ? 'Blank' : 'Whole' })));
+const withBlank = (blank: number) =>
+  merged([0, 1, 2, 3].map((node) => healView(node, { redundancy: node < blank ? 'Blank' : 'Redundant' })));
 
 test('a drive that only its own node knows to be blank does not vote', () => {
   const seen = [1, 2, 3].map(withBlank).map(({ state, voting, agreeing }) => [state, voting, agreeing.length]);
@@ -79,7 +83,10 @@ test('a drive that only its own node knows to be blank does not vote', () => {
 });
 
 test('a version has no spare shard if one drive is down while another catches up', () => {
-  assert.equal(merged([0, 1, 2].map((node) => healView(node, { voting: 3, heal: node === 1 ? 'Healing' : 'Whole' }))).minShards, 2);
+  assert.equal(
+    merged([0, 1, 2].map((node) => healView(node, { voting: 3, redundancy: node === 1 ? 'Healing' : 'Redundant' }))).minShards,
+    2,
+  );
 });
 
 test('one view is enough in a cluster of one node', () => {

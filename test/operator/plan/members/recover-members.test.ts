@@ -45,7 +45,7 @@ function reporting(surveys: readonly Survey[], count = 4): Snapshot {
 const machines = (snapshot: Snapshot): unknown => planPass(snapshot).status.members?.map(({ id, nodeName }) => `${id} ${nodeName}`);
 const configText = (snapshot: Snapshot): string => JSON.stringify(planPass(snapshot).actions);
 
-/** The configuration of node-0 with the keys that were added after 0.1.0, and without them. */
+/** The configuration of node-0 with the later keys, and without them. */
 function wholeTexts(snapshot: Snapshot): string[] {
   const objects = planPass(snapshot).actions.flatMap((action) => (action.kind === 'apply' ? [action.object] : []));
   const secret = objects.find(({ metadata }) => metadata?.name === 'sample-config') as { stringData: Record<string, string> };

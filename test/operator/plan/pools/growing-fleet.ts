@@ -28,7 +28,6 @@ export class GrowingFleet {
   readonly away: Set<number> = new Set();
   /** What every set reports. */
   progress: Partial<SetProgress> = { complete: false };
-  clusterVersion = 3;
   /** How full the drives of the first pool are. */
   usedShare = 0.1;
   /** Of the used space, what compaction does not free, and what holds keys and metadata. */
@@ -122,12 +121,12 @@ export class GrowingFleet {
     return {
       node: node.id,
       epoch: layout.epoch,
-      clusterVersion: this.clusterVersion,
+      clusterVersion: 7,
       sets: placementEpoch === undefined ? [] : own.map(({ set }) => ({ id: set.id, placementEpoch, ...idle, ...bytes, ...this.progress })),
       drives: own.map(({ set, slot }) => {
         const usedBytes = set.pool === 'p0' ? this.usedShare * DRIVE_BYTES : 0;
         const parts = { liveBytes: usedBytes * this.liveShare, recordBytes: usedBytes * this.recordShare };
-        return { setId: set.id, slot, serving: true, capacityBytes: DRIVE_BYTES, usedBytes, ...parts };
+        return { setId: set.id, slot, serving: true, fullyRedundant: true, capacityBytes: DRIVE_BYTES, usedBytes, ...parts };
       }),
     };
   }

@@ -60,13 +60,12 @@ test('an added pool joins, is filled once all its drives serve, and never makes 
 });
 
 test('a pool that cannot join says why, and changes nothing', () => {
-  const cases: readonly [object, number, string][] = [
-    [{ ...P1, nodes: { count: 12, gpu: 'Ignore' } }, 3, 'NodesNotEligible'],
-    [{ ...P1, nodes: { count: 2, gpu: 'Ignore' }, erasure: undefined }, 3, 'LayoutImpossible'],
-    [P1, 2, 'UpgradeRequired'],
+  const cases: readonly [object, string][] = [
+    [{ ...P1, nodes: { count: 12, gpu: 'Ignore' } }, 'NodesNotEligible'],
+    [{ ...P1, nodes: { count: 2, gpu: 'Ignore' }, erasure: undefined }, 'LayoutImpossible'],
   ];
-  for (const [pool, clusterVersion, reason] of cases) {
-    const fleet = Object.assign(new GrowingFleet(), { clusterVersion });
+  for (const [pool, reason] of cases) {
+    const fleet = new GrowingFleet();
     const { layout } = fleet.status;
     fleet.setPools(P0, pool);
     fleet.run();
@@ -74,27 +73,6 @@ test('a pool that cannot join says why, and changes nothing', () => {
     assert.deepEqual([fleet.status.layout, fleet.status.members?.length, fleet.status.phase], [layout, 4, 'Ready']);
     assert.equal(fleet.events.filter((event) => event.reason === reason && event.type === 'Warning').length, 1);
   }
-});
-
-test('a pool that an earlier release ignored can be removed until the nodes are upgraded, and joins afterwards', () => {
-  const fleet = Object.assign(new GrowingFleet(), { clusterVersion: 2 });
-  const document = (): object => ({ ...(sampleDocument() as object), spec: fleet.snapshot.cluster.spec, status: fleet.status });
-  const original = document();
-  const mayBeRemoved = (): boolean => {
-    const previous = validateCluster(document());
-    assert.ok(previous.kind === 'ok', JSON.stringify(previous));
-    return validateCluster(original, previous.cluster).kind === 'ok';
-  };
-  const { configs } = fleet;
-  fleet.setPools(P0, P1);
-  fleet.run();
-  assert.deepEqual([fleet.states, mayBeRemoved()], ['p0 Active, p1 Pending', true]);
-  assert.ok(!kinds(fleet.last).includes('apply DaemonSet sample-p1'));
-  assert.deepEqual(fleet.configs, configs);
-
-  fleet.clusterVersion = 3;
-  fleet.run();
-  assert.deepEqual([fleet.states, mayBeRemoved()], ['p0 Active, p1 Filling', false]);
 });
 
 test('a decommissioned pool loses its pods only after its objects have moved, and its IDs are not reused', () => {

@@ -20,7 +20,7 @@ export class Fleet {
   /** IDs of the members whose drives lack shards. A replacement adds its member. */
   readonly healing: Set<number> = new Set();
   readonly events: PlannedEvent[] = [];
-  version = '0.2.0';
+  version = '0.6.0';
   #observation: Observation | undefined;
 
   constructor({ members, spares, setSize, parity }: Shape) {

@@ -215,14 +215,10 @@ test('of two serving members of a set, the second moves after the backfill of th
   assert.deepEqual(fleet.moved(), [2, 3]);
 });
 
-test('nothing moves on 0.1.0, on stale reports, while paused, with an old Lease, or after a pass that could not be applied', () => {
+test('nothing moves on stale reports, while paused, with an old Lease, or after a pass that could not be applied', () => {
   const fleet = fourNodes();
   fleet.off.add('node-3');
   fleet.request(ENTRY);
-  fleet.version = '0.1.0';
-  fleet.run();
-  assert.match(fleet.membership, /runs release 0.1.0, which cannot fence/);
-  fleet.version = '0.2.0';
   fleet.run(0, (snapshot) => ({ ...snapshot, nowMs: snapshot.nowMs + 11_000 }));
   assert.match(fleet.membership, /the state of set 0 is unknown/);
   fleet.editSpec((spec) => Object.assign(spec, { paused: true }));

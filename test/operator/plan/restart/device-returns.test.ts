@@ -162,7 +162,7 @@ test('nothing restarts for devices where RDMA is off', () => {
   assert.deepEqual(fleet.restarts, [0, 0, 0, 0]);
 });
 
-test('no pod restarts while the CRD of 0.5.0 drops the record of its restart', () => {
+test('no pod restarts while an outdated CRD drops the record of its restart', () => {
   const fleet = startFleet([A]);
   const { stores } = fleet;
   fleet.stores = ({ rdmaReturns: _dropped, ...status }) => status;

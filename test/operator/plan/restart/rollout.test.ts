@@ -192,7 +192,7 @@ test('a change that nodes apply live restarts no pod', () => {
     { io: { memory: '1Gi' } },
     { io: { cores: 2 } },
     { pod: { env: [{ name: 'A', value: 'b' }] } },
-    { version: '0.2.0' },
+    { version: '0.6.1' },
   ]) {
     assert.equal(planPass(edit(snapshot, change)).status.rollout?.total, 4, JSON.stringify(change));
   }
@@ -304,19 +304,4 @@ test('in any world: one deletion a pass, never a second member, no set below its
     { numRuns: 300 },
   );
   assert.ok(restarts > 20, `only ${restarts} restarts were tried`);
-});
-
-const deleted = (change: Partial<ObservedPod>, pod: object = {}): string[] => {
-  const snapshot = runningSnapshot(({ spec }) => Object.assign(spec, { pod }));
-  const pods = snapshot.pods.map((one) => ({ ...one, capabilities: ['SYS_RESOURCE'], ...(one.nodeName === 'node-1' ? change : {}) }));
-  return deletions(carryOut({ ...snapshot, pods }, planPass({ ...snapshot, pods })));
-};
-
-test('a pod that cannot start is replaced if it requests SYS_RESOURCE and its template does not', () => {
-  const failing = { running: false, ready: false, readySinceMs: undefined, trouble: 'CrashLoopBackOff: unable to apply caps' };
-  assert.deepEqual(deleted(failing), ['uid-node-1']);
-  assert.deepEqual(deleted({}), []);
-  assert.deepEqual(deleted({ ...failing, trouble: 'ContainerCreating' }), []);
-  assert.deepEqual(deleted({ ...failing, capabilities: ['IPC_LOCK'] }), []);
-  assert.deepEqual(deleted(failing, { env: [{ name: 'OOM_SCORE_ADJUST', value: '0' }] }), []);
 });

@@ -1,4 +1,4 @@
-/** A new operator takes over a cluster from one of 0.1.0. No pod restarts for that, and later changes restart pods as usual. */
+/** A new operator takes over a cluster from the previous one. No pod restarts for that, and later changes restart pods as usual. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { V1DaemonSet } from '@kubernetes/client-node';
@@ -8,16 +8,21 @@ import type { Pass } from '../../../../operator/plan/actions.ts';
 import { planPass } from '../../../../operator/plan/pass.ts';
 import type { ObservedChild, Snapshot } from '../../../../operator/plan/snapshot.ts';
 import { runningSnapshot } from '../../sample-snapshot.ts';
-import { condition, filesOf, message, withFields, withSpec } from '../pass-views.ts';
+import { filesOf, message, withFields, withSpec } from '../pass-views.ts';
 
-/** The annotation of 0.1.0: a hash of the whole pod, without the fields in it. */
+/** A revision that this operator would not compute. */
 const OLD = '0123456789abcdef';
-const image = 'your-registry.invalid/openlake/node:0.1.0';
+const image = 'your-registry.invalid/openlake/node:0.6.0';
 
-function takenOver(change: Partial<ObservedChild> = {}): Snapshot {
+function takenOver(): Snapshot {
   const snapshot = runningSnapshot();
-  const child: ObservedChild = { kind: 'DaemonSet', name: 'sample-p0', uid: 'd', revision: OLD, image, ...change };
-  return { ...snapshot, children: [child], pods: snapshot.pods.map((pod) => ({ ...pod, revision: OLD })) };
+  const restartFields = templateOf(planPass(snapshot))?.[RESTART_FIELDS];
+  const child: ObservedChild = { kind: 'DaemonSet', name: 'sample-p0', uid: 'd', revision: OLD, restartFields, image };
+  return {
+    ...snapshot,
+    children: [child],
+    pods: snapshot.pods.map((pod) => ({ ...pod, revision: OLD, restartFields: restartFields ?? '' })),
+  };
 }
 
 function templateOf(pass: Pass): Readonly<Record<string, string>> | undefined {
@@ -34,7 +39,7 @@ function written(snapshot: Snapshot, pass: Pass): Snapshot {
   return { ...snapshot, children: [{ kind: 'DaemonSet', name: 'sample-p0', uid: 'd', revision, restartFields, image }] };
 }
 
-test('pods of 0.1.0 keep running, and have the latest revision', () => {
+test('its pods keep running, and have the latest revision', () => {
   const snapshot = takenOver();
   const pass = planPass(snapshot);
   assert.equal(templateOf(pass)?.[REVISION], OLD);
@@ -70,29 +75,6 @@ test('a change after the upgrade restarts them, and the status names the cause',
 });
 
 test('a resource that was changed while no operator looked is rolled out', () => {
-  const unseen = withSpec(takenOver(), (spec) => Object.assign(spec, { version: '0.2.0' }));
+  const unseen = withSpec(takenOver(), (spec) => Object.assign(spec, { version: '0.6.1' }));
   assert.equal(planPass(unseen).status.rollout?.total, 4);
-  // Also if the earlier operator saw the change, but did not apply it.
-  const unwritten = takenOver({ image: 'your-registry.invalid/openlake/node:0.0.9' });
-  assert.equal(planPass(unwritten).status.rollout?.total, 4);
 });
-
-// spec.version is only the image tag, and images of either release may have been pushed under the tag 0.1.0.
-for (const reported of ['0.1.0', '0.2.0']) {
-  test(`spec.version 0.1.0 with nodes that report ${reported} keeps its image, restarts no pod, and is ready`, () => {
-    const snapshot = takenOver();
-    const answers = new Map(
-      [...snapshot.answers].map(([id, answer]) => [id, { ...answer, info: answer.info && { ...answer.info, version: reported } }]),
-    );
-    const { status, actions } = planPass({ ...snapshot, answers });
-    const images = actions.flatMap((action) =>
-      action.kind === 'apply' && action.object.kind === 'DaemonSet'
-        ? ((action.object as V1DaemonSet).spec?.template.spec?.containers.map((container) => container.image) ?? [])
-        : [],
-    );
-    assert.deepEqual(images, [image]);
-    assert.deepEqual(status.version, { target: '0.1.0', current: reported });
-    assert.equal(status.rollout, undefined);
-    assert.match(condition(status, 'Ready'), /^True /);
-  });
-}

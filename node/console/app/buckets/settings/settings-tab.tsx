@@ -12,7 +12,7 @@ import { confirmDeletion, notifySuccess } from '../../ui/dialogs.tsx';
 import { countOf } from '../../ui/format.ts';
 import { Section } from '../../ui/page.tsx';
 import { EmptyState, Loading } from '../../ui/states.tsx';
-import { bucketListQuery, isCache } from '../usage.ts';
+import { bucketListQuery } from '../usage.ts';
 import { cors, policy, publicAccess } from './access.tsx';
 import { lifecycle } from './lifecycle.ts';
 import { cacheLimits, etagAlgorithm, quota } from './limits.ts';
@@ -35,7 +35,7 @@ const ACTIONS = [
 export function SettingsTab({ bucket }: { readonly bucket: BucketUsage }): JSX.Element {
   const may = usePermissions<string>(Object.fromEntries(ACTIONS.map((action) => [action, { action, resource: bucketArn(bucket.name) }])));
   if (may.isPending) return <Loading />;
-  const kind = isCache(bucket) ? 'cache' : 'durable';
+  const kind = bucket.isCache ? 'cache' : 'durable';
   // A setting that cannot be read is not offered: saving it would overwrite what the user has not seen.
   const groups = GROUPS.map(([group, settings]) => ({
     group,
