@@ -125,9 +125,7 @@ async function main(words: readonly string[]): Promise<number> {
   if (positionals.join(' ') !== 'check') throw new Error(`the action is '${positionals.join(' ')}': expected check`);
   const requirements = await readRequirements(values.config);
   const report = await examine(requirements);
-  // `mend` is the released name of `remedy`.
-  const findings = report.findings.map((finding) => Object.assign({ mend: finding.remedy }, finding));
-  console.log(values.json === true ? JSON.stringify({ ...report, findings }, null, 2) : formatReport(report, requirements));
+  console.log(values.json === true ? JSON.stringify(report, null, 2) : formatReport(report, requirements));
   return report.findings.some(isFatal) ? 1 : 0;
 }
 

@@ -119,7 +119,7 @@ function guardPod(
         resources: resourcesOf(input.cluster.spec),
         securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: ['ALL'] } },
         readinessProbe: {
-          httpGet: { path: '/wholez', port: network.adminPort },
+          httpGet: { path: '/redundancyz', port: network.adminPort },
           periodSeconds: 2,
           failureThreshold: 2,
           timeoutSeconds: 3,

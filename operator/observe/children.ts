@@ -13,7 +13,7 @@ export function observeChild(child: KubernetesObject, cluster: ObservedCluster):
     uid: metadata?.uid ?? '',
     isOrphan: !isControlledBy(child, cluster),
     ...(kind === 'DaemonSet' && templateOf(child as V1DaemonSet)),
-    ...(kind === 'Deployment' && { failure: failureOf(child as V1Deployment) }),
+    ...(kind === 'Deployment' && guardsOf(child as V1Deployment)),
   };
 }
 
@@ -29,6 +29,11 @@ function templateOf({ spec }: V1DaemonSet): Partial<ObservedChild> {
     image: template.spec?.containers[0]?.image,
     devices: devicesOf(template.spec),
   };
+}
+
+function guardsOf(deployment: V1Deployment): Partial<ObservedChild> {
+  const probePath = deployment.spec?.template.spec?.containers[0]?.readinessProbe?.httpGet?.path;
+  return { failure: failureOf(deployment), ...(probePath !== undefined && { probePath }) };
 }
 
 function failureOf({ metadata, status }: V1Deployment): string | undefined {

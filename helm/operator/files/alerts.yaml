@@ -94,7 +94,7 @@ groups:
         # No move has begun, so the nodes report nothing.
         expr: |
           max by (exported_namespace, name, reason) (openlake_operator_condition{type="Rebalancing",
-            reason=~"InsufficientCapacity|LastPool|NodesNotEligible|LayoutImpossible|UpgradeRequired"}) == 1
+            reason=~"InsufficientCapacity|LastPool|NodesNotEligible|LayoutImpossible"}) == 1
         for: 1h
         labels:
           severity: warning
@@ -185,7 +185,7 @@ groups:
           runbook_url: RUNBOOK_URL#drives-are-full
       - alert: OpenLakeHealingStuck
         expr: |
-          openlake_drive_heal_state{state!="whole"} == 1
+          openlake_drive_redundancy_state{state!="redundant"} == 1
             and on (instance, drive) increase(openlake_heal_objects_total[30m]) == 0
             and on (instance, drive) delta(openlake_heal_left_objects[30m]) >= 0
         for: 30m
@@ -195,7 +195,7 @@ groups:
           summary: "Healing of drive {{ $labels.drive }} of {{ $labels.node_name }} is stalled (state {{ $labels.state }})"
           runbook_url: RUNBOOK_URL#healing-does-not-get-on
       - alert: OpenLakeObjectsBeyondRepair
-        expr: openlake_heal_irreparable_objects > 0
+        expr: openlake_heal_unrecoverable_objects > 0
         for: 5m
         labels:
           severity: critical
@@ -262,7 +262,7 @@ groups:
           summary: "Cluster {{ $labels.namespace }}/{{ $labels.openlake_cluster }}: {{ $value }} keys of bucket {{ $labels.bucket }} cannot be read from its remote"
           runbook_url: RUNBOOK_URL#keys-cannot-be-read-from-a-remote
       - alert: OpenLakeLinkNotVerified
-        # Links that upload verify themselves at least every 12 hours. The delay gives a link of an older release time for its first comparison.
+        # Links that upload verify themselves at least every 12 hours. The delay gives a link time for its first comparison.
         expr: time() - max by (namespace, openlake_cluster, bucket) (max_over_time(openlake_remote_verified_timestamp_seconds[5m])) > 86400
         for: 30m
         labels:
@@ -271,7 +271,7 @@ groups:
           summary: "Cluster {{ $labels.namespace }}/{{ $labels.openlake_cluster }}: bucket {{ $labels.bucket }} was not compared with its remote for {{ $value | humanizeDuration }}"
           runbook_url: RUNBOOK_URL#a-link-is-not-verified
       - alert: OpenLakeCertificateExpired
-        # Older nodes report 0 if there is no certificate.
+        # A node that is too old for the operator may report 0 if there is no certificate.
         expr: (openlake_peer_certificate_not_after_seconds > 0) < time()
         for: 1m
         labels:

@@ -149,7 +149,7 @@ panels:
   - title: Drives that are healing or unhealthy
     unit: short
     queries:
-      - expr: sum by (state) (openlake_drive_heal_state{state!="whole", namespace="$namespace", openlake_cluster="$cluster"})
+      - expr: sum by (state) (openlake_drive_redundancy_state{state!="redundant", namespace="$namespace", openlake_cluster="$cluster"})
         legend: "{{state}}"
       - expr: sum(openlake_drive_healthy{namespace="$namespace", openlake_cluster="$cluster"} == bool 0)
         legend: failed or suspect

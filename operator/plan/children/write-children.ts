@@ -7,6 +7,7 @@ import type { PlacedCluster } from '../members/place-members.ts';
 import { identitySecret } from '../secrets/identity.ts';
 import { childActions, heldTemplates } from './children.ts';
 import { notifyKubelets } from './config-refresh.ts';
+import { keepGuardProbes } from './guard-probes.ts';
 import { spareTaintedNodes } from './tainted-nodes.ts';
 
 export function writeChildren(draft: Draft, { resource, identity, members, layout, children }: PlacedCluster): void {
@@ -14,7 +15,8 @@ export function writeChildren(draft: Draft, { resource, identity, members, layou
   const recorded = { members, layout, bootstrapped: status.bootstrapped };
   status.config = { hash: sumOfHashes([...children.configHashes.values()]), bytes: bytesOf(children.config.stringData) };
   actions.push({ kind: 'apply', object: identitySecret(snapshot.cluster, { ...identity, recorded }), owned: false });
-  const spared = spareTaintedNodes(children, { members: status.members, guards: snapshot.guards ?? [] });
+  const probed = keepGuardProbes(children, status.members, snapshot);
+  const spared = spareTaintedNodes(probed, { members: status.members, guards: snapshot.guards ?? [] });
   // storage-service.ts applies these.
   const kept = resource.spec.network.storageNetworks === undefined ? undefined : storageName(resource.metadata);
   const observed = snapshot.children.filter(({ kind, name }) => name !== kept || !['Service', 'EndpointSlice'].includes(kind));

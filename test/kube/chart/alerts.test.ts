@@ -45,10 +45,10 @@ function healthyNode(index: number): Samples {
     [`openlake_drive_bytes{${drive(index)},kind="used"}`]: steady(800),
     [latency(index, '0.131072')]: growing(60),
     [latency(index, '+Inf')]: growing(60),
-    [`openlake_drive_heal_state{${drive(index)},state="whole"}`]: steady(1),
+    [`openlake_drive_redundancy_state{${drive(index)},state="redundant"}`]: steady(1),
     [`openlake_heal_objects_total{${drive(index)}}`]: steady(7),
     [`openlake_heal_left_objects{${drive(index)}}`]: steady(0),
-    [`openlake_heal_irreparable_objects{${drive(index)}}`]: steady(0),
+    [`openlake_heal_unrecoverable_objects{${drive(index)}}`]: steady(0),
     ...Object.fromEntries(
       [1, 2, 3].filter((peer) => peer !== index).map((peer) => [`openlake_peer_connected{${node(index)},peer="${peer}"}`, steady(1)]),
     ),
@@ -82,8 +82,8 @@ const healthy: Samples = {
 };
 
 const healing = {
-  [`openlake_drive_heal_state{${drive(2)},state="whole"}`]: 'stale',
-  [`openlake_drive_heal_state{${drive(2)},state="dirty"}`]: steady(1),
+  [`openlake_drive_redundancy_state{${drive(2)},state="redundant"}`]: 'stale',
+  [`openlake_drive_redundancy_state{${drive(2)},state="backfilling"}`]: steady(1),
   [`openlake_heal_left_objects{${drive(2)}}`]: steady(900_000),
 };
 
@@ -319,7 +319,7 @@ const cases: readonly { readonly name: string; readonly samples: Samples; readon
   },
   {
     name: 'an unrecoverable object',
-    samples: { [`openlake_heal_irreparable_objects{${drive(2)}}`]: steady(1) },
+    samples: { [`openlake_heal_unrecoverable_objects{${drive(2)}}`]: steady(1) },
     fires: ['OpenLakeObjectsBeyondRepair'],
   },
   {

@@ -37,7 +37,7 @@ test('one guard for every member, ready when its node is fully redundant', () =>
   assert.equal(pod?.hostNetwork, true);
   assert.equal(pod.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms.length, 4);
   assert.equal(pod.affinity.podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.[0]?.topologyKey, 'kubernetes.io/hostname');
-  assert.deepEqual(pod.containers[0]?.readinessProbe?.httpGet, { path: '/wholez', port: 9002 });
+  assert.deepEqual(pod.containers[0]?.readinessProbe?.httpGet, { path: '/redundancyz', port: 9002 });
   assert.equal(pod.containers[0].ports, undefined);
   assert.deepEqual(guard?.budget.spec?.selector?.matchLabels, spec.selector.matchLabels);
   assert.equal(guard?.budget.spec?.unhealthyPodEvictionPolicy, 'IfHealthyBudget');
