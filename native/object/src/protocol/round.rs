@@ -60,7 +60,7 @@ impl Round {
             unresolved: 0,
             flipped: 0,
             targets,
-            tries: smallvec::from_elem(0, slots),
+            tries: SmallVec::from_elem(0, slots),
         }
     }
     pub fn ballot(&self) -> Ballot {

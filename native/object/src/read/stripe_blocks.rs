@@ -73,7 +73,7 @@ impl Version {
 
     /// The stripe with the blocks that are known without asking: those that came before, and empty ones.
     fn start(&self, index: u64, ahead: &[(u8, ShardBytes)]) -> Stripe {
-        let mut have: SmallVec<Option<Bytes>, 4> = smallvec::from_elem(None, self.geometry.slots());
+        let mut have: SmallVec<Option<Bytes>, 4> = SmallVec::from_elem(None, self.geometry.slots());
         for (slot, held) in have.iter_mut().enumerate() {
             if !self.head.coding.replicated && self.geometry.block_length(slot, index) == 0 {
                 *held = Some(Bytes::new());
