@@ -106,7 +106,7 @@ impl Standing {
             }
             Some(_) if !self.is_blamed(now, witness, obstacle, is_proven) => return Verdict::KeepEndpoint,
             Some(decline) => matches!(decline, Decline::Unreachable | Decline::TransferFailed),
-            // Nodes up to release 0.4.0 give no reason.
+            // A reason that this client does not know.
             None => true,
         };
         self.witnesses.clear();

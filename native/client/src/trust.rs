@@ -16,8 +16,6 @@ pub(crate) enum Trust {
     #[default]
     Unknown,
     RdmaOff,
-    /// Nodes up to release 0.4.0 have no such declaration.
-    Unsupported,
     Networks(Vec<String>),
 }
 
@@ -25,9 +23,8 @@ impl Trust {
     pub(crate) fn of(description: &Value) -> Trust {
         match description["rdma"]["trustedNetworks"].as_array() {
             Some(networks) => Trust::Networks(networks.iter().filter_map(Value::as_str).map(str::to_owned).collect()),
-            None if description.is_null() => Trust::Unknown,
-            None if description["rdma"].is_null() => Trust::RdmaOff,
-            None => Trust::Unsupported,
+            None if !description.is_null() && description["rdma"].is_null() => Trust::RdmaOff,
+            None => Trust::Unknown,
         }
     }
 
@@ -47,7 +44,7 @@ impl Trust {
                      cluster, or pass transport='verbs'"
                 ),
             ),
-            Trust::Unknown | Trust::Unsupported => (
+            Trust::Unknown => (
                 UNSUPPORTED_SERVER,
                 format!("{NOT_ENCRYPTED}; pass transport='verbs' to accept that"),
             ),

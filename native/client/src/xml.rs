@@ -13,15 +13,9 @@ pub(crate) fn read_error(status: u16, body: &[u8]) -> Option<Error> {
     }
     error.region = document.region;
     if error.code == "ServiceUnavailable" {
-        error.unavailable_set = document.unavailable_set.or_else(|| named_set(&error.message));
+        error.unavailable_set = document.unavailable_set;
     }
     Some(error)
-}
-
-/// Nodes up to 0.4.0 send no element, and begin a sentence of their message with `set N: `.
-fn named_set(message: &str) -> Option<u32> {
-    let number = |sentence: &str| sentence.strip_prefix("set ")?.split_once(": ")?.0.parse().ok();
-    message.split(". ").find_map(number)
 }
 
 /// Parses the body of a success. An `Error` document is an error even with status 200, as CompleteMultipartUpload sends it.

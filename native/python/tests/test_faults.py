@@ -174,7 +174,6 @@ def test_the_404_of_an_ingress_is_no_missing_key(proxy, proxied, bucket_url, pag
     [
         (503, "<Code>ServiceUnavailable</Code><Message>Reworded</Message><UnavailableSet>0</UnavailableSet>", 0),
         (503, "<Code>ServiceUnavailable</Code><Message>set 3: no quorum</Message><UnavailableSet>7</UnavailableSet>", 7),
-        (503, "<Code>ServiceUnavailable</Code><Message>set 3: no quorum</Message>", 3),
         (413, None, None),
     ],
 )
