@@ -1089,7 +1089,7 @@ export type RdmaDevice = {
 export type RdmaLinksConfig = {
   /** This node's RDMA addresses, one per NIC. */
   readonly addresses: readonly string[];
-  /** Use RDMA even without an RDMA NIC, and unencrypted with a peer that cannot encrypt it. */
+  /** Use RDMA even without an RDMA NIC. */
   readonly always: boolean;
 };
 

@@ -66,7 +66,6 @@ export const FLOWS: Readonly<Record<string, Flow>> = {
       small_message: design('messages below 64 KiB always use TCP'),
       links_off: setting('RDMA between nodes is off', 'set {network.rdma} and {network.rdmaLinks} to {Auto}'),
       no_device: setting('nodes have no usable RDMA NIC', `if they should have one, ${CHECK_NODES}`),
-      older_peer: fault('some nodes run a release that cannot use RDMA with these settings', 'finish the upgrade'),
       peer_declined: fault(
         'some nodes are short of memory for RDMA, have a slow drive or a busy link, have no RDMA, or cannot reach the others by it',
         `if it occurs only under load, look for a slow drive, or ${RAISE_MEMORY}; otherwise ${CHECK_NODES}`,

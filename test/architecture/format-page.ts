@@ -76,10 +76,10 @@ required feature.
 
 | Feature | Set | Supported since |
 |---|---|---|
-| 1, [shared shards](protocol.md#shared-shards) | before the first shard is shared, which needs cluster version 3; never cleared | 0.2.0 |
-| 2, [handoff](rebalancing.md#the-handoff-record) | before the drive stores its first handoff state, which needs cluster version 3; never cleared | 0.2.0 |
+| 1, [shared shards](protocol.md#shared-shards) | before the first shard is shared; never cleared | 0.2.0 |
+| 2, [handoff](rebalancing.md#the-handoff-record) | before the drive stores its first handoff state; never cleared | 0.2.0 |
 
-Nodes write the records of a format only once the [cluster version](protocol.md#cluster-version) has reached its number.
+A cluster has records of a format only if its [cluster version](protocol.md#cluster-version) has reached that number.
 
 | Format version | Adds |
 |---|---|
@@ -89,11 +89,11 @@ Nodes write the records of a format only once the [cluster version](protocol.md#
 | 4 | [\`openlake-lost\`](protocol.md#unrecoverable-versions); further pages of unrecoverable keys; [linked buckets](#linked-buckets) |
 
 From cluster version 7, the records of [small objects](protocol.md#small-objects) have fewer data shards than their set. That is no new format,
-because every record names its own coding. Rate limits need that version too: the bucket setting \`rate-limit\`, the field \`rateLimits\` of users
-and roles, and the lines \`requests-per-second\` and \`bytes-per-second\` of their records, which an earlier release would drop.
+because every record names its own coding. That version also added rate limits: the bucket setting \`rate-limit\`, the field \`rateLimits\` of
+users and roles, and the lines \`requests-per-second\` and \`bytes-per-second\` of their records.
 
-Earlier releases ignore a drive's [sync point](protocol.md#catching-up), and the records \`cluster-revocations\` and \`revoked/...\` of a
-[revocation](protocol.md#revocation-during-an-outage). They refuse the [layout record](#layout-record) of a pool with a minimal write quorum.
+0.6.0 added the records \`revoked/...\` of a [revocation](protocol.md#revocation-during-an-outage). It also wrote the empty record
+\`cluster-revocations\`, which later releases ignore.
 `;
 
 /** The page as it should be. */

@@ -70,7 +70,7 @@ pub struct EngineConfig {
 pub struct RdmaLinksConfig {
     /// This node's RDMA addresses, one per NIC.
     pub addresses: Vec<String>,
-    /// Use RDMA even without an RDMA NIC, and unencrypted with a peer that cannot encrypt it.
+    /// Use RDMA even without an RDMA NIC.
     pub always: bool,
 }
 

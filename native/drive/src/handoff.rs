@@ -149,7 +149,7 @@ impl Handoff {
             capacity_bytes: space.usable_bytes(supply),
         })
     }
-    /// Makes the state unknown, durably. It sets no feature, so that a drive of a set without a state stays open to earlier releases.
+    /// Makes the state unknown, durably. It sets no feature, because the set may have no state.
     pub async fn forget(&self) -> Result<(), Answer> {
         let _turn = self.lock.lock().await;
         self.switch(Knowledge::Unknown);

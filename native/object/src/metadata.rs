@@ -12,9 +12,7 @@
 //! `openlake-fetched` belong to linked buckets (`link_mark.rs`).
 //!
 //! A checksum is a pair as well, like `x-amz-checksum-xxhash3` with its value in base64. So algorithms have no numbers, and a new one
-//! changes no format. Nodes of 0.1.0 know CRC32, CRC32C, CRC64NVME, SHA1 and SHA256. In a cluster with newer nodes, they return other
-//! checksums with the object as they are stored, leave them out of ListParts, and refuse requests that name one. If such a node completes
-//! an upload that was begun with another algorithm, the object has no checksum.
+//! changes no format.
 
 pub(crate) mod encryption;
 pub(crate) mod etag;

@@ -110,7 +110,7 @@ fn a_request_continues_only_under_the_access_mark_of_its_signer() {
     let histories: [(&[&str], bool); 5] = [
         (&[LIMITED], true),
         (&[LIMITED, "as-of 3\naccess-mark 1\nuser a\n"], true),
-        // As release 0.5.0 writes every change.
+        // A change without a mark.
         (&[LIMITED, "as-of 3\nuser a\n"], false),
         (
             &["as-of 2\nuser b\n", "as-of 3\naccess-mark 2\nuser b\nrequests-per-second 9\n"],

@@ -224,24 +224,29 @@ fn of_two_deletions_at_once_none_is_a_conflict() {
 }
 
 #[test]
-fn the_cluster_version_follows_the_oldest_node_and_never_goes_back() {
+fn the_cluster_version_is_known_while_other_nodes_were_never_reached() {
     run(async move |runtime| {
         let world = World::new(&runtime, 8, 1, 2, 2);
-        let cluster = [7; 16];
-        world.oldest_version.set(2);
-        let first = world.store(0);
-        first.join(cluster, true).await.expect("join");
-        assert_eq!(first.cluster_version(), 2, "one node runs the release before");
-
-        world.oldest_version.set(openlake_object::NEWEST_CLUSTER_VERSION);
-        assert_eq!(first.cluster_version(), openlake_object::NEWEST_CLUSTER_VERSION);
-        world.store(1).join(cluster, true).await.expect("join");
-
         // A node that was never linked has version 0.
         world.oldest_version.set(0);
-        let restarted = world.store(2);
-        assert_eq!(restarted.cluster_version(), 1, "before it has read the record");
-        restarted.join(cluster, true).await.expect("join");
-        assert_eq!(restarted.cluster_version(), openlake_object::NEWEST_CLUSTER_VERSION);
+        let store = world.store(0);
+        store.join([7; 16], true).await.expect("join");
+        assert_eq!(store.cluster_version(), openlake_peer::Versions::SPOKEN.oldest);
+    });
+}
+
+#[test]
+fn the_cluster_version_is_recorded_once_all_nodes_speak_it() {
+    run(async move |runtime| {
+        let world = World::new(&runtime, 8, 1, 2, 2);
+        let has_record = |slot| {
+            let names = world.drive(slot, |drive| drive.live_names(openlake_drive::Space::Object));
+            names.iter().any(|name| name == "cluster-version")
+        };
+        for (node, oldest, is_recorded) in [(0, 0, false), (1, openlake_object::NEWEST_CLUSTER_VERSION, true)] {
+            world.oldest_version.set(oldest);
+            world.store(node).join([7; 16], true).await.expect("join");
+            assert_eq!((0..4).any(has_record), is_recorded);
+        }
     });
 }

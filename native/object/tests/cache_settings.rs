@@ -85,18 +85,6 @@ fn features_of_durable_buckets_are_refused_by_name() {
 }
 
 #[test]
-fn no_cache_is_created_until_all_nodes_are_upgraded() {
-    run(async move |runtime| {
-        let world = World::new(&runtime, 1, 1, 2, 2);
-        world.oldest_version.set(2);
-        let store = world.store(0);
-        let refused = store.catalog.create_cache_bucket("kv", SMALL).await;
-        assert!(matches!(refused, Err(StoreError::Unavailable(_))), "{refused:?}");
-        assert_eq!(store.bucket("kv").await, Err(StoreError::NoSuchBucket));
-    });
-}
-
-#[test]
 fn a_report_has_the_limits_and_counts_the_drives_that_are_missing() {
     run(async move |runtime| {
         let world = World::new(&runtime, 1, 1, 2, 2);

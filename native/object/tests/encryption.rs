@@ -345,20 +345,16 @@ fn settings_of_hidden_buckets_are_encrypted() {
 }
 
 #[test]
-fn wrapping_keys_are_derived_once_every_node_can_open_them() {
+fn wrapping_keys_are_derived() {
     run(async move |runtime| {
         let world = World::new(&runtime, 20, 1, 2, 2);
         let (store, bucket) = start(&world).await;
-        for (written_at, read_at, form) in [(2, 3, "1 master "), (3, 2, "2 master ")] {
-            world.oldest_version.set(written_at);
-            put(&store, bucket, AskedEncryption::Cluster, b"weights").await;
-            let metadata = store.head(bucket, &KEY, None).await.expect("head").metadata;
-            assert!(
-                metadata.get("openlake-sealed").is_some_and(|text| text.starts_with(form)),
-                "{metadata:?}"
-            );
-            world.oldest_version.set(read_at);
-            assert_eq!(read(&store, bucket, None, None).await, Ok(b"weights".to_vec()));
-        }
+        put(&store, bucket, AskedEncryption::Cluster, b"weights").await;
+        let metadata = store.head(bucket, &KEY, None).await.expect("head").metadata;
+        assert!(
+            metadata.get("openlake-sealed").is_some_and(|text| text.starts_with("2 master ")),
+            "{metadata:?}"
+        );
+        assert_eq!(read(&store, bucket, None, None).await, Ok(b"weights".to_vec()));
     });
 }

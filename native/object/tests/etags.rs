@@ -6,8 +6,7 @@ use crate::support::upload::{KEY, part, start};
 use crate::support::world::World;
 use bytes::Bytes;
 use openlake_object::{
-    AskedEncryption, BucketView, CompletePart, Condition, CustomerKey, EtagAlgorithm, MasterKey, Metadata, NEWEST_CLUSTER_VERSION,
-    PartRange, PutTarget, Store,
+    AskedEncryption, BucketView, CompletePart, Condition, CustomerKey, EtagAlgorithm, MasterKey, Metadata, PartRange, PutTarget, Store,
 };
 
 const DIGEST: [u8; 16] = [9; 16];
@@ -55,43 +54,23 @@ fn the_algorithm_follows_the_setting_on_every_node_and_is_cached() {
 }
 
 #[test]
-fn the_algorithm_is_md5_until_all_nodes_are_upgraded() {
+fn the_suffix_survives_a_change_of_metadata() {
     run(async move |runtime| {
         let world = World::new(&runtime, 1, 1, 2, 2);
-        world.oldest_version.set(2);
         let store = world.store(0);
-        store.catalog.create_bucket("bucket").await.expect("create");
-        set(&store, Some("CRC64\n")).await;
-        for (version, expected) in [(2, EtagAlgorithm::Md5), (NEWEST_CLUSTER_VERSION, EtagAlgorithm::Crc64)] {
-            world.oldest_version.set(version);
-            for has_customer_key in [false, true] {
-                assert_eq!(store.etag_of_new("bucket", has_customer_key).await, Ok(expected), "{version}");
+        let bucket = store.catalog.create_bucket("bucket").await.expect("create");
+        let tag = |metadata: &mut Metadata| {
+            metadata.set_tags([("a", "b")]);
+            Ok(())
+        };
+        for length in [0, 5, 1 << 20] {
+            let stored = store.put(target(bucket), &mut crc_body(&pattern(1, length))).await.expect("put");
+            store.change_metadata(bucket, &KEY, None, &tag).await.expect("tag");
+            for info in [stored, store.head(bucket, &KEY, None).await.expect("head")] {
+                assert_eq!((info.etag, info.etag_parts), (DIGEST, 1), "{length} bytes");
             }
         }
     });
-}
-
-#[test]
-fn the_suffix_survives_a_change_of_metadata_whether_shards_are_shared_or_copied() {
-    for version in [2, NEWEST_CLUSTER_VERSION] {
-        run(async move |runtime| {
-            let world = World::new(&runtime, 1, 1, 2, 2);
-            world.oldest_version.set(version);
-            let store = world.store(0);
-            let bucket = store.catalog.create_bucket("bucket").await.expect("create");
-            let tag = |metadata: &mut Metadata| {
-                metadata.set_tags([("a", "b")]);
-                Ok(())
-            };
-            for length in [0, 5, 1 << 20] {
-                let stored = store.put(target(bucket), &mut crc_body(&pattern(1, length))).await.expect("put");
-                store.change_metadata(bucket, &KEY, None, &tag).await.expect("tag");
-                for info in [stored, store.head(bucket, &KEY, None).await.expect("head")] {
-                    assert_eq!((info.etag, info.etag_parts), (DIGEST, 1), "version {version}, {length} bytes");
-                }
-            }
-        });
-    }
 }
 
 #[test]
@@ -112,25 +91,22 @@ fn an_upload_completes_with_parts_of_both_algorithms() {
 
 #[test]
 fn the_etag_of_a_customers_object_never_shows_its_crcs() {
-    for version in [2, NEWEST_CLUSTER_VERSION] {
-        run(async move |runtime| {
-            let world = World::new(&runtime, 1, 1, 2, 2);
-            world.oldest_version.set(version);
-            for state in world.states() {
-                let (id, secret) = ("key".to_owned(), [1; 32]);
-                state.keys().replace(vec![MasterKey { id, secret }]);
-            }
-            let store = world.store(0);
-            let bucket = store.catalog.create_bucket("bucket").await.expect("create");
-            let mut etags = vec![DIGEST];
-            for _ in 0..2 {
-                let asked = AskedEncryption::Customer(CustomerKey([7; 32]));
-                let mut body = crc_body(b"4711");
-                body.encryption = store.encryption_of_new(("bucket", bucket), &KEY, asked).await.expect("encryption");
-                let info = store.put(target(bucket), &mut body).await.expect("put");
-                assert!(info.etag_parts == 1 && !etags.contains(&info.etag), "version {version}");
-                etags.push(info.etag);
-            }
-        });
-    }
+    run(async move |runtime| {
+        let world = World::new(&runtime, 1, 1, 2, 2);
+        for state in world.states() {
+            let (id, secret) = ("key".to_owned(), [1; 32]);
+            state.keys().replace(vec![MasterKey { id, secret }]);
+        }
+        let store = world.store(0);
+        let bucket = store.catalog.create_bucket("bucket").await.expect("create");
+        let mut etags = vec![DIGEST];
+        for _ in 0..2 {
+            let asked = AskedEncryption::Customer(CustomerKey([7; 32]));
+            let mut body = crc_body(b"4711");
+            body.encryption = store.encryption_of_new(("bucket", bucket), &KEY, asked).await.expect("encryption");
+            let info = store.put(target(bucket), &mut body).await.expect("put");
+            assert!(info.etag_parts == 1 && !etags.contains(&info.etag));
+            etags.push(info.etag);
+        }
+    });
 }

@@ -52,9 +52,9 @@ fn a_page_of_parts_reads_no_other_pages() {
         for number in 1..=2100 {
             part(&store, bucket, upload, 2 * number, b"first").await.expect("part");
         }
-        // Beside nodes of 0.1.0, both copies of a part that was sent again stay.
-        world.oldest_version.set(1);
         part(&store, bucket, upload, 4, b"the second").await.expect("part");
+        // The first copy is removed in the background.
+        runtime.sleep(std::time::Duration::from_secs(1)).await;
         for (after, expected) in [(0, vec![(2, 5), (4, 10)]), (4197, vec![(4198, 5), (4200, 5)]), (4200, vec![])] {
             let before = world.calls.get();
             let page = store.list_parts(bucket, &KEY, upload, PartRange { after, limit: 2 }).await;

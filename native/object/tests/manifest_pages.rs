@@ -130,12 +130,11 @@ fn parts_of_any_size_are_found_without_reading_a_block_twice() {
 }
 
 #[test]
-fn a_manifest_that_was_written_beside_older_nodes_has_no_pages_and_stays_readable() {
+fn a_stored_manifest_without_pages_stays_readable() {
     run(async move |runtime| {
-        let world = World::new(&runtime, 3, 1, 2, 1);
-        world.oldest_version.set(2);
-        let object = Object::upload(world, 3, |_| PART).await;
-        object.world.oldest_version.set(u8::MAX);
+        let object = Object::upload(World::new(&runtime, 3, 1, 1, 2), 3, |_| PART).await;
+        runtime.sleep(std::time::Duration::from_secs(1)).await;
+        (0..3).for_each(|slot| object.world.drive(slot, |drive| drive.remove_page_headers()));
         let costs = object.costs().await;
         assert!(costs[0] >= MANIFEST_BYTES, "{costs:?}");
     });

@@ -49,26 +49,6 @@ fn of_several_copies_of_a_part_the_last_one_stays_and_counts() {
     });
 }
 
-/// During an upgrade, a node of 0.1.0 may still complete an upload with an earlier copy.
-#[test]
-fn with_a_node_of_release_0_1_all_copies_stay_until_the_upload_ends() {
-    run(async move |runtime| {
-        let world = World::new(&runtime, 1, 1, 2, 2);
-        world.oldest_version.set(1);
-        let (store, bucket, upload) = start(&world).await;
-        part(&store, bucket, upload, 1, b"first").await.expect("part");
-        let last = part(&store, bucket, upload, 1, b"last").await.expect("part");
-        runtime.sleep(Duration::from_secs(1)).await;
-        assert_eq!(parts_held(&world), [2; 4]);
-        store
-            .complete_upload(bucket, &KEY, upload, &[last], Condition::None)
-            .await
-            .expect("complete");
-        runtime.sleep(Duration::from_secs(1)).await;
-        assert_eq!(parts_held(&world), [1; 4]);
-    });
-}
-
 #[test]
 fn the_last_copy_counts_also_if_the_clock_of_its_node_is_slow() {
     run(async move |runtime| {

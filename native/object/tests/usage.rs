@@ -1,4 +1,4 @@
-//! Bucket usage, summed over the sets of a cluster: also while drives are unavailable, stale, or of an older release.
+//! Bucket usage, summed over the sets of a cluster: also while drives are unavailable or stale.
 
 use crate::support::body::{TestBody, pattern};
 use crate::support::run;

@@ -1,9 +1,9 @@
 //! In a versioned bucket, a Complete results in exactly one version, whatever is written beside it or before its retry.
 
 use crate::support::body::TestBody;
+use crate::support::run;
 use crate::support::upload::{KEY, part, start};
 use crate::support::world::World;
-use crate::support::{run, run_seeded};
 use bytes::Bytes;
 use futures_util::future::join;
 use openlake_io::Runtime;
@@ -115,21 +115,6 @@ fn the_retry_of_an_interrupted_complete_succeeds_after_other_writes() {
             );
         });
     }
-}
-
-#[test]
-fn a_missing_version_proves_nothing_while_an_older_node_may_have_deleted_it() {
-    let is_unknown = |round_trips| {
-        run_seeded(1, move |runtime| async move {
-            let scene = Scene::new(&runtime, Versioning::Enabled).await;
-            scene.world.oldest_version.set(4);
-            scene.crash_after(round_trips).await;
-            scene.world.oldest_version.set(5);
-            scene.overwrite_twice().await;
-            matches!(scene.complete(&scene.other).await, Err(StoreError::Unknown(_)))
-        })
-    };
-    assert!((0..ROUND_TRIPS).any(is_unknown));
 }
 
 #[test]

@@ -362,23 +362,3 @@ fn a_version_is_read_to_its_end_though_it_is_overwritten() {
         assert!(read == bytes);
     });
 }
-
-#[test]
-fn versioning_is_refused_while_nodes_would_overwrite_versions() {
-    run(async move |runtime| {
-        let world = World::new(&runtime, 1, 2, 2, 1);
-        let store = world.store(0);
-        store.catalog.create_bucket("bucket").await.expect("create");
-        world.oldest_version.set(1);
-        for versioning in [Versioning::Enabled, Versioning::Suspended] {
-            let refused = store.catalog.set_versioning("bucket", versioning).await;
-            assert!(
-                matches!(&refused, Err(StoreError::Unavailable(text)) if text.contains("release")),
-                "{refused:?}"
-            );
-        }
-        assert_eq!(store.bucket("bucket").await.expect("bucket").versioning, Versioning::Off);
-        world.oldest_version.set(2);
-        assert_eq!(store.catalog.set_versioning("bucket", Versioning::Enabled).await, Ok(()));
-    });
-}

@@ -29,7 +29,7 @@ pub enum NodeRequest {
     /// Asks the node to expose a memory region for the bulk of the request with the same id.
     Region {
         bytes: u32,
-        /// The destination of that request. Nodes before version 6 do not name it.
+        /// The destination of that request. `None`: no request follows, as the caller only tests for RDMA.
         slot: Option<crate::SlotId>,
     },
     /// Asks for the latencies of the node's clients, by which healing throttles itself.

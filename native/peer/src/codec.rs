@@ -37,13 +37,8 @@ mod state;
 mod tests;
 mod writer;
 
-pub use cache::{CACHES_SINCE, DECLINES_SINCE};
 pub use cursor::{Cursor, DecodeError};
 pub use envelope::{AnswerEnvelope, NodeEnvelope, RequestEnvelope};
-pub use handoff::HANDOFFS_SINCE;
-pub use intake::DIRECT_SINCE;
-pub use node::{JOBS_SINCE, PROBES_SINCE};
-pub use slice::SLICES_SINCE;
 pub use writer::Writer;
 
 use openlake_drive::{Ballot, WriteId};

@@ -2,7 +2,7 @@
 
 use crate::cluster::fence::{CoreFences, Passage};
 use crate::cluster::skew::Skew;
-use crate::codec::{HANDOFFS_SINCE, NodeEnvelope, RequestEnvelope};
+use crate::codec::{NodeEnvelope, RequestEnvelope};
 use crate::data_path::PathCounts;
 use crate::flow::credit::credit_bytes;
 use crate::handshake::{Credentials, Versions};
@@ -85,18 +85,13 @@ impl CoreState {
     /// The current inputs of a handshake.
     pub fn credentials(&self) -> Credentials {
         let layout = self.layout.borrow();
-        let mut versions = self.versions;
-        // An older release knows no routes, and would look for keys in the sets that they have left.
-        if layout.placements.epoch != 0 {
-            versions.oldest = versions.oldest.max(HANDOFFS_SINCE).min(versions.newest);
-        }
         Credentials {
             cluster: self.cluster,
             node: self.node,
             boot: self.boot,
             epoch: layout.epoch,
             layout_hash: layout.hash,
-            versions,
+            versions: self.versions,
             secrets: self.secrets.borrow().clone(),
             tls: self.tls.borrow().clone(),
             nodes: layout.nodes.clone(),

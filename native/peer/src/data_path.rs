@@ -30,7 +30,6 @@ data_paths! {
     SmallMessage => "peer", "tcp", "small_message";
     /// This node has no RDMA between nodes.
     NoDevice => "peer", "tcp", "no_device";
-    OlderPeer => "peer", "tcp", "older_peer";
     /// The peer has no RDMA or no memory for it, or does not reach this node.
     PeerDeclined => "peer", "tcp", "peer_declined";
     NoEndpoint => "peer", "tcp", "no_endpoint";

@@ -26,7 +26,6 @@ mod versions;
 pub use credentials::{Credentials, KnownBoots};
 pub use message::{Confirm, Hello, Ready, Refused, Welcome};
 pub use proof::{key_id, prove};
-pub use roster::ROSTERS_SINCE;
 pub use versions::Versions;
 
 use crate::codec::frame::{FrameError, FrameKind, HANDSHAKE_VERSION, HEADER_BYTES, Header};
@@ -137,7 +136,11 @@ pub async fn initiate(
     send(stream, FrameKind::Hello, &hello)
         .await
         .map_err(|error| refusal(wanted, error))?;
-    let welcome: Welcome = expect(incoming, FrameKind::Welcome).await.map_err(|error| error.from(wanted))?;
+    let welcome: Welcome = expect(incoming, FrameKind::Welcome).await.map_err(|error| {
+        let mut refusal = error.from(wanted);
+        refusal.reason = versions::with_current_advice(refusal.reason, wanted, me.node);
+        refusal
+    })?;
     if let Err(reason) = validate::welcome(me, &hello, &welcome, secret, binding) {
         // Best effort: it lets the peer log the reason too.
         let _ = send(stream, FrameKind::Refused, &Refused { reason: reason.clone() }).await;
@@ -149,7 +152,7 @@ pub async fn initiate(
         confirmed: me.incarnations.confirmation(wanted),
         known: me.incarnations.known(),
     };
-    let confirm = WithRoster::for_version(welcome.version, Confirm { proof }, &mine);
+    let confirm = WithRoster(Confirm { proof }, mine.clone());
     send(stream, FrameKind::Confirm, &confirm)
         .await
         .map_err(|error| refusal(wanted, error))?;
@@ -168,7 +171,7 @@ pub async fn initiate(
         version: welcome.version,
         credit: ready.credit,
         incarnation: theirs.own,
-        revision: theirs.revision(welcome.version),
+        revision: theirs.revision(),
         confirmed: mine.confirmed,
     })
 }
@@ -223,12 +226,9 @@ pub async fn respond(
     if proof::equal(&confirm.proof, &prove(secret, Side::Initiator, &hello, &welcome, binding)) {
         mine.known = me.incarnations.learn(&theirs.known);
         if let Err(reason) = validate::incarnation(me, hello.from, theirs.own) {
-            // It names no node, because the member's status is that of its current machine.
-            if version < ROSTERS_SINCE {
-                return Err(refuse(stream, None, reason).await);
-            }
             // The roster tells the machine that it was replaced.
             let _ = send(stream, FrameKind::Ready, &WithRoster(Ready { credit: 0 }, mine)).await;
+            // It names no node, because the member's status is that of its current machine.
             return Err(Refusal {
                 node: None,
                 reason,
@@ -242,11 +242,10 @@ pub async fn respond(
     if let Err(reason) = validate::confirm(me, &hello, &welcome, &confirm, secret, binding, known(hello.from)) {
         return Err(refuse(stream, node, reason).await);
     }
-    // An older release connects only to the address in its configuration, so it no longer uses another machine.
-    if version < ROSTERS_SINCE || theirs.confirmed >= mine.own {
+    if theirs.confirmed >= mine.own {
         me.incarnations.note_confirmed_by(hello.from);
     }
-    let ready = WithRoster::for_version(version, Ready { credit }, &mine);
+    let ready = WithRoster(Ready { credit }, mine.clone());
     send(stream, FrameKind::Ready, &ready).await.map_err(failed)?;
     incoming.trust(version);
     Ok(Peer {
@@ -256,7 +255,7 @@ pub async fn respond(
         version,
         credit,
         incarnation: theirs.own,
-        revision: mine.revision(version),
+        revision: mine.revision(),
         confirmed: theirs.confirmed,
     })
 }

@@ -44,7 +44,7 @@ pub use cluster::fence::{Fence, Fences, Signer};
 pub use cluster::incarnations::{IncarnationMap, Incarnations};
 pub use cluster::layout::{ClusterLayout, NodeAddress, SetLayout, SlotId, SlotPlace, WriteOff};
 pub use cluster::read_mostly::{CoreCache, ReadMostly};
-pub use codec::{Cursor, DECLINES_SINCE, DIRECT_SINCE, DecodeError, JOBS_SINCE, PROBES_SINCE, Wire, Writer, decode_all, encode_all};
+pub use codec::{Cursor, DecodeError, Wire, Writer, decode_all, encode_all};
 pub use data_path::{DataPath, TransferBytes};
 pub use event::PeerEvent;
 pub use flow::credit::DEFAULT_BUDGET_BYTES;

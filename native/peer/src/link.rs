@@ -261,7 +261,7 @@ impl PeerConnection {
         };
         let asking = Asking {
             bulk_bytes: bytes,
-            answer_bytes: answer_bytes(request, self.version.get()),
+            answer_bytes: answer_bytes(request),
             timed,
             slot: Some(slot),
         };
@@ -271,7 +271,7 @@ impl PeerConnection {
     /// Sends a request once and awaits its response until `end`.
     pub async fn ask(&self, kind: FrameKind, message: &impl Wire, asking: Asking, end: Instant) -> Result<AnyAnswer, CallError> {
         let line = self.line_with_room(end, asking.bulk_bytes > 0).await?;
-        let by_region = match self.memory_for(&line, asking.bulk_bytes) {
+        let by_region = match self.memory_for(asking.bulk_bytes) {
             Ok(memory) => Box::pin(self.ask_by_region(&line, memory, kind, message, asking, end)).await,
             Err(reason) => Err(reason),
         };

@@ -13,7 +13,7 @@ use crate::codec::frame::{BulkPlace, FrameKind, MAX_HANDSHAKE_BYTES};
 use crate::codec::{NodeEnvelope, RequestEnvelope, decode_all};
 use crate::core_state::CoreState;
 use crate::flow::credit::{Allowance, Grants};
-use crate::flow::schedule::{GRANTS_SINCE, Schedule};
+use crate::flow::schedule::Schedule;
 use crate::handshake::{Credentials, HANDSHAKE_TIMEOUT, KnownBoots, Peer, Refusal, opening, respond};
 use crate::local::{self, Reply};
 use crate::transport::incoming::{Incoming, Received};
@@ -176,9 +176,7 @@ impl Sessions {
                 sending.room.notify();
             }
         });
-        if peer.version >= GRANTS_SINCE {
-            shared.runtime.spawn(session.clone().send_grants());
-        }
+        shared.runtime.spawn(session.clone().send_grants());
         if let Err(reason) = session.clone().take_requests(&shared, &mut incoming).await {
             shared.emit(&PeerEvent::Disconnected {
                 node: peer.node,
@@ -249,8 +247,8 @@ impl Session {
                 let offered = self.offered.borrow_mut().remove(&id);
                 let region = match offered {
                     Some(Offered::Region(region)) => Some(region),
-                    Some(offered) => {
-                        self.start_delivery(id, offered, (envelope, request), running);
+                    Some(Offered::Placement(placement)) => {
+                        self.start_delivery(id, placement, (envelope, request), running);
                         return Ok(());
                     }
                     None => None,
@@ -262,7 +260,6 @@ impl Session {
             }
             FrameKind::Region => self.take_offer(id, decode_all(head, bulk).map(Offered::Region)),
             FrameKind::Placement => self.take_offer(id, decode_all(head, bulk).map(Offered::Placement)),
-            FrameKind::Destination => self.take_offer(id, decode_all(head, bulk).map(Offered::Destination)),
             FrameKind::NodeRequest => {
                 let (envelope, request): (NodeEnvelope, crate::NodeRequest) = decode_all(head, bulk).map_err(unreadable)?;
                 shared.merge_clock(self.peer.node, envelope.clock);

@@ -34,7 +34,7 @@ pub(crate) async fn is_alias(bucket: &S3Bucket, key: &str) -> Result<bool, Remot
     };
     match is_listed(bucket, key).await {
         Ok(true) => return Ok(false),
-        // Release 0.3.0 needed no permission to list once a backup was linked.
+        // The credentials of a linked backup may lack the permission to list.
         Err(error) if error.fault != Fault::Denied => return Err(error),
         _ => {}
     }

@@ -1,5 +1,5 @@
 //! The header that names the version of an upload: `LINK-TIME-HASH-KEY`. It is ordinary user metadata, which travels with copies and with
-//! rewrites of the object, so it does not prove that the remote has certain bytes. Release 0.4.0 neither writes nor reads the key's hash.
+//! rewrites of the object, so it does not prove that the remote has certain bytes. The stamps of 0.4.0 lack the key's hash.
 
 use crate::bucket::RemoteObject;
 use crate::etag::parse_etag;

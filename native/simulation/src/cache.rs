@@ -38,7 +38,7 @@ impl Cache {
         let created = cluster.run_on(&runtime, RECOVERY_TIMEOUT, async move {
             loop {
                 match client.store.catalog.create_cache_bucket(BUCKET, limits).await {
-                    // The cluster version may not have risen yet.
+                    // The cluster may still be starting.
                     Err(StoreError::Unavailable(_) | StoreError::Unknown(_)) => client.runtime.sleep(RETRY_PAUSE).await,
                     result => return result,
                 }

@@ -17,7 +17,7 @@ use openlake_drive::Drive;
 use openlake_fabric::{SimMemory, SimTransferFaults};
 use openlake_io::{Instant, Runtime, SimOptions, SimWorld};
 use openlake_object::{HealOptions, NodeState, RebalanceOptions};
-use openlake_peer::{ClusterLayout, SlotId, TlsOptions, Versions};
+use openlake_peer::{ClusterLayout, SlotId, TlsOptions};
 pub use pools::Pool;
 use std::cell::{Cell, RefCell};
 use std::future::Future;
@@ -79,7 +79,6 @@ pub struct Cluster {
     interceptor: Option<Rc<Interceptor>>,
     pub remote: Remote,
     is_remote_declared: bool,
-    versions: Versions,
     listener: ServingListener,
 }
 
@@ -126,7 +125,6 @@ impl Cluster {
             memory: None,
             interceptor: None,
             is_remote_declared: false,
-            versions: Versions::SPOKEN,
             listener: Rc::new(|_, _, _| ()),
         }
     }
@@ -196,7 +194,6 @@ impl Cluster {
             memory: self.memory.clone(),
             interceptor: self.interceptor.clone(),
             remote: self.is_remote_declared.then(|| self.remote.clone()),
-            versions: self.versions,
         };
         let runtime = self.world.start_node(self.host(node), address(self.host(node) as usize));
         for slot in &options.slots {

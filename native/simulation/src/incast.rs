@@ -57,7 +57,7 @@ pub struct Incast {
 /// How the port is paced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Pacing {
-    /// As with the first version of the protocol: memory is the only limit.
+    /// The window has no limit: memory is the only limit.
     Off,
     /// A fixed receive window of this many bytes.
     Fixed(u64),
@@ -104,15 +104,15 @@ impl Incast {
             ..SimOptions::default()
         };
         let world = SimWorld::new(self.seed, options);
-        let (version, window_bytes) = match self.pacing {
-            Pacing::Off => (1, Some(u64::MAX)),
-            Pacing::Fixed(bytes) => (3, Some(bytes)),
-            Pacing::On => (3, None),
+        let window_bytes = match self.pacing {
+            Pacing::Off => Some(u64::MAX),
+            Pacing::Fixed(bytes) => Some(bytes),
+            Pacing::On => None,
         };
         let port = SharedPort::new(window_bytes);
         let clients = Rc::new(Clients {
             load: self.load,
-            nodes: start(&world, self.senders, version, port.clone(), None),
+            nodes: start(&world, self.senders, port.clone(), None),
             left: Cell::new(self.pieces),
             ended: Cell::new(0),
             pieces: RefCell::default(),

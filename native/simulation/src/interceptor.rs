@@ -56,6 +56,7 @@ pub struct Interceptor {
     stale_layouts: RefCell<BTreeMap<u32, Arc<ClusterLayout>>>,
     unreached_nodes: RefCell<Vec<u32>>,
     grant_delay: Cell<Option<Duration>>,
+    rewrite: Cell<Option<fn(&mut Request)>>,
 }
 
 impl Interceptor {
@@ -80,6 +81,10 @@ impl Interceptor {
     /// Reads wait this much longer for each grant from now on. `None`: they need no grants.
     pub fn set_grant_delay(&self, delay: Option<Duration>) {
         self.grant_delay.set(delay);
+    }
+    /// Changes every request from now on, so that drives store what this release does not write.
+    pub fn set_rewrite(&self, rewrite: Option<fn(&mut Request)>) {
+        self.rewrite.set(rewrite);
     }
 
     fn action(&self, call: &Call) -> Action {
@@ -111,10 +116,11 @@ impl Slots for InterceptedSlots {
         slot: SlotId,
         fence: Option<Fence>,
         route: Route,
-        request: Request,
+        mut request: Request,
         deadline: Duration,
     ) -> LocalBoxFuture<'static, Result<Answer, CallError>> {
         let slots = self.clone();
+        self.interceptor.rewrite.get().inspect(|rewrite| rewrite(&mut request));
         Box::pin(async move {
             loop {
                 let call = Call {

@@ -84,7 +84,6 @@ pub struct NodeOptions {
     pub interceptor: Option<Rc<Interceptor>>,
     /// None: the node runs no links.
     pub remote: Option<Remote>,
-    pub versions: Versions,
 }
 
 /// What serves once a node has joined. Ends with the node's process.
@@ -153,7 +152,7 @@ pub async fn start(runtime: Runtime, options: NodeOptions, history: History) -> 
             cluster: options.cluster,
             node: options.node,
             boot,
-            versions: options.versions,
+            versions: Versions::SPOKEN,
             budget_bytes: DEFAULT_BUDGET_BYTES,
             port: openlake_peer::SharedPort::new(None),
             regions: remote_memory.as_ref().map(|memory| memory.others.clone()),
@@ -283,7 +282,7 @@ async fn reload(runtime: Runtime, mesh: Mesh, fences: Arc<Fences>, mut applied: 
 fn remote_memory(memory: &SimMemory, runtime: &Runtime) -> RemoteMemory {
     let regions = memory.of_node(runtime);
     let mut memory = RemoteMemory::new(runtime, regions.clone(), regions, 1 << 20);
-    (memory.least_bytes, memory.allows_plaintext) = (4096, true);
+    memory.least_bytes = 4096;
     memory
 }
 

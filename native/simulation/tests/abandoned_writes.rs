@@ -55,7 +55,7 @@ fn size_after_stall(is_cache: bool, is_client_waiting: bool) -> Result<u64, Stor
     let bucket = cluster.run_on(&other.runtime, LIMIT, async move {
         loop {
             runtime.sleep(SECOND * 2).await;
-            // The cluster version may not have risen yet.
+            // The cluster may still be starting.
             if let Ok(bucket) = create(&store, is_cache).await {
                 return bucket;
             }

@@ -60,7 +60,7 @@ impl Scene {
             loop {
                 serving.runtime.sleep(SECOND * 2).await;
                 match serving.store.catalog.create_cache_bucket("cache", LIMITS).await {
-                    // The cluster version may not have risen yet.
+                    // The cluster may still be starting.
                     Err(StoreError::Unavailable(_)) => {}
                     created => return created,
                 }

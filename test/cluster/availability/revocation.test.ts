@@ -84,12 +84,10 @@ test('a key is revoked while an erasure set is down, stays so through restarts a
     [lateInactive, lateDeleted],
   ];
   assert.deepEqual(await answers([...kept, ...lost], [valid, ...early, ...late]), [200]);
-  // A new cluster writes these records a few seconds after its start. Only its drives show that.
+  // A new cluster completes the copies of its records a few seconds after its start. Only its drives show that.
   for (const { drives } of configs) {
-    for (const record of ['copy/[0-9]*/complete', 'cluster-revocations']) {
-      const args = ['--recursive', '--quiet', '--text', record, ...drives.flatMap(({ path }) => path ?? [])];
-      await until(async () => (await runProgram('grep', { args, env: { LC_ALL: 'C' } })).code === 0, `the record ${record}`);
-    }
+    const args = ['--recursive', '--quiet', '--text', 'copy/[0-9]*/complete', ...drives.flatMap(({ path }) => path ?? [])];
+    await until(async () => (await runProgram('grep', { args, env: { LC_ALL: 'C' } })).code === 0, 'the copies of the records');
   }
 
   await kill(lost.slice(0, 2));

@@ -19,7 +19,7 @@ const CORES = 4;
 const MEMORY_BYTES = 512 * 2 ** 20;
 const FILE_BYTES = 2 * STRIPE_BYTES;
 /** A slow machine causes none of these. */
-const BY_CONFIGURATION = /no_device|older_peer|no_endpoint|client_credit/;
+const BY_CONFIGURATION = /no_device|no_endpoint|client_credit/;
 /** A peer without an endpoint declines in every round. One that is slow to open it declines only until it has. */
 const PEER_DECLINED = 'peer tcp peer_declined';
 

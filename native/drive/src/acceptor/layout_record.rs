@@ -1,5 +1,5 @@
 //! The cluster's layout, which every drive stores so that the cluster can be recovered from its drives alone. It is kept in
-//! internal records, which earlier releases preserve and ignore. Numbers are big-endian.
+//! internal records. Numbers are big-endian.
 //!
 //! ```text
 //! key                metadata

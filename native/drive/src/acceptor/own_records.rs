@@ -8,7 +8,7 @@
 //! healed        how far a backfilling drive has come: its ballot F 16, then the first key that is still missing: bucket 8, space 1, name
 //! heirs         who took over the slots of its set: round 16, then for each slot 1, generation 4, drive 16, filled 1
 //! irreparable   unrecoverable keys: for each the ballot up to which it is unknown 16, bucket 8, space 1, name length 2, name
-//! irreparable/N further pages of the same, numbered from 1 without gaps; from cluster version 4
+//! irreparable/N further pages of the same, numbered from 1 without gaps
 //! scrub         when the scrub is due, in ms since 1970, 8; while it runs, the key at which it continues: bucket 8, space 1, name
 //! sync          when the last comparison ended, in ms since 1970, 8; then for each other drive: slot 1, log 8, offset 8
 //! watermarks    number of issued ones 1, each: slot 1, count 8, nonce 4, disputed count 8; then the witnessed ones, each: slot 1,

@@ -78,7 +78,7 @@ pub enum Request {
         count: u32,
     },
     /// Stages the whole bulk shard that the drive holds of another version by reference: both records will have the same extents. The first
-    /// one sets a feature in the drive's superblock that older programs refuse.
+    /// one sets a feature in the drive's superblock.
     StageShare {
         key: Key,
         write_id: WriteId,

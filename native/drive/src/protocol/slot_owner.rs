@@ -45,7 +45,7 @@ pub struct SetView {
     /// Of the last announcement.
     pub round: Ballot,
     pub owners: Vec<SlotOwner>,
-    /// Only in the answer to `Witness`, and not from earlier releases.
+    /// Only in the answer to `Witness`, unless the drive has failed to store the watermark.
     pub witness: Option<WitnessReport>,
 }
 

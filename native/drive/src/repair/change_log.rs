@@ -1,8 +1,7 @@
 //! The keys that a drive has committed most recently, from which the others learn what they missed (protocol.md, "Catching up").
 //!
-//! The log is a ring in memory. Other drives read it by a heal scan of a space that holds no records, so a drive of an earlier release
-//! responds like one that does not know the position. Every write is read from several logs, so entries travel as they are stored: in the
-//! bound of a page without rows.
+//! The log is a ring in memory. Other drives read it by a heal scan of a space that holds no records. Every write is read from
+//! several logs, so entries travel as they are stored: in the bound of a page without rows.
 
 use crate::protocol::{Ballot, Covers, Key, LOCAL_BUCKET, Request, Space};
 use bytes::Bytes;

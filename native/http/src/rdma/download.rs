@@ -102,7 +102,6 @@ async fn fill<R: ObjectReader>(client: &Rc<ClientRegion>, reply: &mut Reply<R>) 
     let status = reply.status.to_string();
     reply.header(REPLY, &status);
     reply.header(MOVED, &length.to_string());
-    // Release 0.2.0 could respond before the last bytes were in the region, so a client that cannot check them must tell it apart.
     reply.header("x-openlake-rdma-visible", "true");
     reply.header("x-amz-rdma-checksum-crc64nvme", &base64(&checksum.to_be_bytes()));
     Ok(())

@@ -8,7 +8,7 @@ use crate::message::reply::{Content, Reply};
 use crate::state::ServerState;
 use bytes::Bytes;
 
-/// With this header, `/-/live` responds like `/-/ready`. The operator uses it because nodes of 0.1.0 have only `/-/live`.
+/// With this header, `/-/live` responds like `/-/ready`. The pods that an operator of 0.6.0 has made probe that way.
 const KIND_HEADER: &str = "x-openlake-probe";
 
 /// The answer, if this is a probe. A signed request for the same path means an object, in the bucket that `Host` names.

@@ -17,7 +17,7 @@ pub struct RdmaLinks {
     /// This node's RDMA addresses, one per NIC. A core prefers the fastest, and of those the ones on its NUMA node.
     /// Empty: nodes use only TCP.
     pub addresses: Vec<IpAddr>,
-    /// Use RDMA even without an RDMA NIC, and unencrypted with a peer that cannot encrypt it.
+    /// Use RDMA even without an RDMA NIC.
     pub always: bool,
 }
 
@@ -46,9 +46,7 @@ impl RdmaLinks {
         let own = Failover::start(runtime, count, max_endpoints, move |position| {
             nics.clone().open(position).boxed_local()
         });
-        let mut memory = RemoteMemory::new(runtime, others.clone(), own, budget_bytes);
-        memory.allows_plaintext = self.always;
-        Some(memory)
+        Some(RemoteMemory::new(runtime, others.clone(), own, budget_bytes))
     }
 }
 

@@ -14,9 +14,6 @@ use std::cell::OnceCell;
 use std::fmt;
 use std::rc::Rc;
 
-/// Older releases open only data keys that the named key wraps directly.
-const DERIVED_SINCE: u8 = 3;
-
 /// A key that a client sends with each request, and that is never stored.
 #[derive(Clone, PartialEq, Eq)]
 pub struct CustomerKey(pub [u8; 32]);
@@ -73,22 +70,15 @@ pub(crate) fn place_of(bucket: u64, object: &[u8]) -> Vec<u8> {
 }
 
 /// A new data key, and the text that opens it: wrapped by a key, for this place.
-pub(crate) fn new_data_key(
-    runtime: &Runtime,
-    cluster_version: u8,
-    wrapping: Wrapping,
-    secret: &[u8; 32],
-    place: &[u8],
-) -> (DataKey, String) {
+pub(crate) fn new_data_key(runtime: &Runtime, wrapping: Wrapping, secret: &[u8; 32], place: &[u8]) -> (DataKey, String) {
     let mut random = [0; 32 + SALT_BYTES + 12];
     runtime.fill_random(&mut random);
     let (mut bytes, mut salt, mut nonce) = ([0; 32], [0; SALT_BYTES], [0; 12]);
     bytes.copy_from_slice(&random[..32]);
     salt.copy_from_slice(&random[32..32 + SALT_BYTES]);
     nonce.copy_from_slice(&random[32 + SALT_BYTES..]);
-    let salt = (cluster_version >= DERIVED_SINCE).then_some(salt);
     let data_key = DataKey::new(bytes);
-    let envelope = Envelope::encrypt(wrapping, (secret, salt, nonce), place, &data_key);
+    let envelope = Envelope::encrypt(wrapping, (secret, Some(salt), nonce), place, &data_key);
     (data_key, envelope.to_text())
 }
 

@@ -12,9 +12,6 @@ use openlake_drive::Drive;
 use openlake_peer::SlotId;
 use std::rc::Rc;
 
-/// Older nodes cannot read the record of a cache bucket, and would fail to list or load any bucket.
-const CACHES_SINCE: u8 = 3;
-
 /// The settings that a cache bucket cannot have, and the names of their features.
 const DURABLE_SETTINGS: [(&str, &str); 3] = [
     ("quota", "a quota"),
@@ -29,10 +26,6 @@ pub(crate) async fn create(
     limits: CacheLimits,
     creation_token: Option<String>,
 ) -> Result<BucketView, StoreError> {
-    if buckets.coordinator.cluster_version() < CACHES_SINCE {
-        let reason = "a node runs a release that does not support cache buckets, or has not been reached yet";
-        return Err(StoreError::Unavailable(reason.to_owned()));
-    }
     let view = create_as(buckets, name, Some(limits), creation_token).await?;
     // Only so that every node can name the bucket in the metrics of its drives.
     let _ = bring_into_force(buckets, name, view).await;

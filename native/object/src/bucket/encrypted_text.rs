@@ -25,13 +25,7 @@ pub(crate) fn encrypt(coordinator: &Coordinator, bucket: &str, id: u64, name: &s
         };
     };
     let place = place_of(id, name.as_bytes());
-    let (data_key, envelope) = new_data_key(
-        &coordinator.runtime,
-        coordinator.cluster_version(),
-        Wrapping::Master(master.id),
-        &master.secret,
-        &place,
-    );
+    let (data_key, envelope) = new_data_key(&coordinator.runtime, Wrapping::Master(master.id), &master.secret, &place);
     let mut bytes = text.to_vec();
     data_key.encrypt(0, true, &mut bytes);
     EncryptedText {

@@ -7,9 +7,9 @@
 //!
 //! The pair `creation` holds the token of a creation that is not complete (`creation.rs`).
 //!
-//! A cache bucket has the states `live-cache` and `deleting-cache`, so that an older release refuses it instead of serving it as a durable
-//! one, and the pairs `cache` (bytes) and, if it limits the age, `cache-max-age` (seconds). A linked bucket likewise has `live-linked`
-//! and `deleting-linked`, and the pair `link`: its id as 16 hex digits, its mode, and the words `deletes` and `unlinking` if they apply.
+//! A cache bucket has the states `live-cache` and `deleting-cache`, and the pairs `cache` (bytes) and, if it limits the age,
+//! `cache-max-age` (seconds). A linked bucket likewise has `live-linked` and `deleting-linked`, and the pair `link`: its id as 16 hex
+//! digits, its mode, and the words `deletes` and `unlinking` if they apply.
 
 use crate::error::StoreError;
 use crate::metadata::Metadata;

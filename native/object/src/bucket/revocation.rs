@@ -4,7 +4,6 @@
 pub(crate) mod announce;
 pub(crate) mod intents;
 pub(crate) mod progress;
-mod support;
 
 use crate::bucket::buckets::{Buckets, MAX_RACES, record_name, replace_as};
 use crate::bucket::copies::write::update_copies;
@@ -24,7 +23,8 @@ const LOAD_PAUSE: Duration = Duration::from_millis(200);
 
 /// Makes every reachable node refuse the signer whose record is this bucket. False: that is not possible, and nothing was stored.
 pub(crate) async fn revoke(buckets: &Rc<Buckets>, bucket: &str, is_deletion: bool) -> Result<bool, StoreError> {
-    if !support::is_recorded(&buckets.coordinator).await.unwrap_or(false) {
+    // With one set, no other could take an intent.
+    if buckets.coordinator.slots.layout().sets_with_keys().count() < 2 {
         return Ok(false);
     }
     let Ok(mut id) = live_record(buckets, bucket).await.map(|record| record.view.id) else {
@@ -49,9 +49,9 @@ pub(crate) async fn revoke(buckets: &Rc<Buckets>, bucket: &str, is_deletion: boo
 async fn enforce(buckets: &Rc<Buckets>, id: u64) -> Result<(), StoreError> {
     let unknown = |why: &str| StoreError::Unknown(format!("the revocation is stored, but not yet enforced: {why}"));
     announce::block(buckets, id);
-    let answers = announce::announce(&buckets.coordinator, Some(id), &[]).await;
-    if let Some(node) = answers.older.first() {
-        return Err(unknown(&format!("node {node} runs an earlier release")));
+    let answers = announce::announce(&buckets.coordinator, id, &[]).await;
+    if let Some(node) = answers.unready.first() {
+        return Err(unknown(&format!("node {node} is not ready to confirm it")));
     }
     // Otherwise this node is probably the one that is cut off, and most of the cluster still serves the key.
     let layout = buckets.coordinator.slots.layout();
@@ -67,7 +67,7 @@ pub(crate) async fn load(buckets: &Rc<Buckets>) {
     let coordinator = &buckets.coordinator;
     let until = coordinator.after(LOAD_WAIT);
     while !refresh(buckets).await.1 {
-        if coordinator.runtime.now() >= until || support::is_recorded(coordinator).await == Ok(false) {
+        if coordinator.runtime.now() >= until {
             return buckets.revocations.suspect();
         }
         coordinator.runtime.sleep(LOAD_PAUSE).await;
@@ -76,7 +76,6 @@ pub(crate) async fn load(buckets: &Rc<Buckets>) {
 
 /// The revocations that are not complete. Without `is_forced`, the drives are asked only if this node has reason to expect one.
 pub(crate) async fn pending(buckets: &Rc<Buckets>, is_forced: bool) -> Vec<Revocation> {
-    support::follow(buckets);
     if !is_forced && !buckets.revocations.is_suspected() {
         return Vec::new();
     }

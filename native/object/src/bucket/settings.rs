@@ -115,7 +115,6 @@ pub(crate) async fn write(
     condition: &Condition,
 ) -> Result<(), StoreError> {
     check(name, text.as_ref())?;
-    access::check(buckets, name)?;
     write_under(buckets, (bucket, live_record(buckets, bucket).await?.view), name, text, condition).await
 }
 

@@ -11,8 +11,6 @@ use crate::error::StoreError;
 use crate::set::bucket_view::{BucketView, Versioning};
 use std::rc::Rc;
 
-/// Nodes of 0.1.0 speak an older protocol and would overwrite versions.
-const VERSIONING_SINCE: u8 = 2;
 /// The setting of buckets whose versions can be locked.
 pub(crate) const OBJECT_LOCK: &str = "object-lock";
 
@@ -20,10 +18,6 @@ pub(crate) const OBJECT_LOCK: &str = "object-lock";
 /// Lock not even suspended.
 pub(crate) async fn set(buckets: &Rc<Buckets>, name: &str, versioning: Versioning) -> Result<(), StoreError> {
     let mut old = live_record(buckets, name).await?;
-    if versioning != Versioning::Off && buckets.coordinator.cluster_version() < VERSIONING_SINCE {
-        let reason = "a node runs a release that does not support object versioning, or has not been reached yet";
-        return Err(StoreError::Unavailable(reason.to_owned()));
-    }
     check_change(&buckets.coordinator, &[&record_name(name)]).await?;
     for _ in 0..MAX_RACES {
         let wanted = match (old.view.versioning, versioning) {

@@ -10,11 +10,10 @@ use crate::error::StoreError;
 use crate::protocol::proposal::Proposal;
 use crate::requester::check_requester;
 use crate::set::cache_slot::ask::{call_cache_home, wait_for_link};
-use crate::set::cache_slot::home::{Admission, CacheHome, READ_TIMEOUT};
+use crate::set::cache_slot::home::{Admission, CacheHome};
 use crate::set::operation::Operation;
 use openlake_drive::mutation::{Mutation, is_on};
 use openlake_drive::{Answer, Ballot, Kind, Request, Space, Want};
-use openlake_peer::DECLINES_SINCE;
 
 /// How often a conditional write starts over because the key changed between its read and its `Accept`.
 const RACES: u32 = 16;
@@ -114,13 +113,11 @@ async fn attempt(operation: &Operation, draft: &Proposal, rules: &WriteRules, mu
     let Some(record) = draft.proposed_at(ballot, base).record(0, false) else {
         return Err(operation.unavailable("write: the bytes were not staged"));
     };
-    let is_ack_ambiguous = record.kind == Kind::Data && operation.coordinator.cluster_version() < DECLINES_SINCE;
     let may_undo = record.kind == Kind::Data && base.is_none() && key.space == Space::Object;
     let accept = Request::Accept { key, record };
     Ok(
         match call_cache_home(operation.caller(), &accept, operation.deadline.remaining()).await {
             Ok(Answer::Ack) if may_undo && check_requester().await.is_err() => Box::pin(take_back(operation, ballot)).await,
-            Ok(Answer::Ack) if is_ack_ambiguous && !Box::pin(holds_value(operation)).await => Attempt::Declined(ballot),
             Ok(Answer::Ack) => Attempt::Done(ballot),
             Ok(Answer::Declined) => Attempt::Declined(ballot),
             Ok(Answer::Refuse { .. }) => Attempt::Refused,
@@ -145,13 +142,6 @@ async fn take_back(operation: &Operation, ballot: Ballot) -> Attempt {
         Ok(Answer::Ack | Answer::Declined | Answer::Refuse { .. }) => Attempt::Declined(ballot),
         Ok(_) | Err(_) => Attempt::InDoubt,
     }
-}
-
-/// Whether the home has any value of the key. One that declined the write has none, unless a later write has replaced it.
-async fn holds_value(operation: &Operation) -> bool {
-    let (key, want) = (operation.key.clone(), Want::Base);
-    let answer = call_cache_home(operation.caller(), &Request::Read { key, want }, READ_TIMEOUT).await;
-    matches!(answer, Ok(Answer::State { state, .. }) if !state.records.is_empty())
 }
 
 /// Makes sure that no later operation finds what the home holds of the key.

@@ -30,14 +30,6 @@ async fn read(coordinator: &Rc<Coordinator>) -> Result<Condition, StoreError> {
     }
 }
 
-/// For healing, which begins before the node has joined and read the record. False also if the record cannot be read.
-pub(crate) async fn has_reached(coordinator: &Rc<Coordinator>, version: u8) -> bool {
-    if coordinator.cluster_version() < version {
-        let _ = Box::pin(read(coordinator)).await;
-    }
-    coordinator.cluster_version() >= version
-}
-
 /// Reads the record, and raises it if all nodes speak the newest version.
 pub(crate) async fn synchronize(coordinator: &Rc<Coordinator>, state: &NodeState) -> Result<(), StoreError> {
     if state.cluster_version.get() >= NEWEST_CLUSTER_VERSION {

@@ -2,7 +2,7 @@
 //!
 //! SDKs retry a request automatically if its outcome is unknown. The retry of a conditional write then meets what the first attempt wrote,
 //! and its condition fails. So the first half of such a write's id identifies the call; the rest is random, like the entire id of other
-//! writes. Drives and older nodes see no difference.
+//! writes. Drives see no difference.
 
 use openlake_checksum::{Algorithm, Hasher};
 use openlake_drive::{Head, WriteId};

@@ -1,5 +1,5 @@
 //! Runs the tasks of a plan. For a batch of small keys, each source gets one request for all its shards, and the records share a write of
-//! the log. Whatever that request does not bring, for example from a node of an older release, is read key by key.
+//! the log. Whatever that request does not bring is read key by key.
 
 use crate::heal::error::HealError;
 use crate::heal::healer::Healer;

@@ -45,7 +45,7 @@ enum Round {
     Followed,
     /// Too few logs reached back to the drive's positions.
     Skipped,
-    /// Drives of an earlier release have none, so a comparison for each such round would never end.
+    /// Too few drives offer one, as while they backfill. A comparison for each such round would never end.
     WithoutLogs,
 }
 

@@ -2,14 +2,12 @@
 //! until the next scrub.
 
 use crate::body::stripe::geometry_of;
-use crate::cluster::version_record::has_reached;
 use crate::heal::context::DriveContext;
 use crate::heal::error::HealError;
 use crate::heal::share::{own_blocks, own_versions, stage_reference};
 use crate::protocol::proposal::record_of;
 use crate::set::noncurrent_key::noncurrent_prefix;
 use crate::write::duplicates::{FIRST_ROWS, Fingerprint, object_of};
-use crate::write::stage_share::SHARING_SINCE;
 use openlake_drive::mutation::{Mutation, is_on};
 use openlake_drive::{Answer, Ballot, Filling, Head, Key, Kind, ShardName, Space};
 use std::collections::BTreeMap;
@@ -110,7 +108,7 @@ async fn merge(context: &DriveContext, held: &Held, shards: &[ShardName]) -> Res
         }
     }
     let is_off = is_on(Mutation::HealUnshared) || is_on(Mutation::MoveUnshared);
-    if shards.is_empty() || is_off || !has_reached(&context.coordinator, SHARING_SINCE).await {
+    if shards.is_empty() || is_off {
         return Ok(false);
     }
     for other in shards.iter().take(MAX_COMPARED) {

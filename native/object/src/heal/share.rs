@@ -1,14 +1,12 @@
 //! Lets a healed record share the shard of a duplicate that the drive holds already (protocol.md, "Shared shards").
 
 use crate::body::stripe::geometry_of;
-use crate::cluster::version_record::has_reached;
 use crate::heal::context::DriveContext;
 use crate::heal::error::HealError;
 use crate::heal::rebuild::{for_each_span, rebuild_span};
 use crate::list::set_cursor::after;
 use crate::read::version::Located;
 use crate::write::duplicates::{Duplicates, Fingerprint, VersionRows, are_of_one_put};
-use crate::write::stage_share::SHARING_SINCE;
 use bytes::Bytes;
 use openlake_drive::mutation::{Mutation, is_on};
 use openlake_drive::{Answer, Head, Key, Request, Shard, ShardName, Space};
@@ -36,7 +34,7 @@ pub(super) async fn stage_duplicate(
     located: &Located,
     is_damaged: bool,
 ) -> Result<Option<Shard>, HealError> {
-    if !has_reached(&context.coordinator, SHARING_SINCE).await || is_on(Mutation::HealUnshared) {
+    if is_on(Mutation::HealUnshared) {
         return Ok(None);
     }
     let (head, slot) = (&located.head, context.slot.slot);

@@ -22,8 +22,6 @@ use openlake_drive::{Answer, Ballot, Head, Key, KeyState, Request, Space, Want};
 use openlake_peer::CallError;
 use std::rc::Rc;
 
-/// The cluster version from which the list may have several pages: older releases read only the first.
-const PAGED_LIST_SINCE: u8 = 4;
 /// Of 16 KiB each.
 const MAX_PAGES: usize = 64;
 /// The most marked records that a drive lists. Each is looked up in every step of its healer.
@@ -77,12 +75,7 @@ impl Healer {
         if found.is_empty() {
             return waiting;
         }
-        let is_paged = self.context.coordinator.cluster_version() >= PAGED_LIST_SINCE;
-        let noted = self
-            .context
-            .drive
-            .note_unrecoverable(found.clone(), if is_paged { MAX_PAGES } else { 1 })
-            .await;
+        let noted = self.context.drive.note_unrecoverable(found.clone(), MAX_PAGES).await;
         // A backfill may take hours.
         let names = self.unrecoverable_names();
         self.context.report(|status| status.unrecoverable = names);

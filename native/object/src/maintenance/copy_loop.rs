@@ -15,8 +15,6 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Nodes of older releases change records without their copies.
-const COPIED_SINCE: u8 = 3;
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const REPAIR_INTERVAL: Duration = Duration::from_secs(600);
 /// After a failure the pause doubles, up to this.
@@ -39,7 +37,7 @@ pub(crate) async fn copy_loop(healing: &Healing, state: &NodeState) {
     loop {
         coordinator.runtime.sleep(POLL_INTERVAL).await;
         let layout = coordinator.slots.layout();
-        if state.cluster_version.get() < COPIED_SINCE || layout.sets.len() < 2 && layout.placements.epoch == 0 {
+        if !state.fences.is_loaded() || layout.sets.len() < 2 && layout.placements.epoch == 0 {
             continue;
         }
         // A new epoch has no copies yet.

@@ -4,7 +4,6 @@
 //! SSE-KMS, as in S3, the ETag is neither: here it is an HMAC of that digest under the object's data key.
 
 use crate::metadata::Metadata;
-use crate::metadata::etag::EtagAlgorithm;
 use openlake_encryption::Envelope;
 
 /// The wrapped data key.
@@ -18,20 +17,13 @@ pub const SERVICE_KEY: &str = "x-amz-server-side-encryption-aws-kms-key-id";
 /// Response headers that describe an object's encryption.
 pub const ENCRYPTION_REPLY_HEADERS: [&str; 3] = [ENCRYPTION, SERVICE_KEY, CUSTOMER_ALGORITHM];
 
-/// Older nodes take the ETag of a copy's source for its MD5, unless it has a part count.
-const OPAQUE_ETAGS_SINCE: u8 = 3;
-
 impl Metadata {
     /// Whether the object can be read only with a customer's key.
     pub fn needs_customer_key(&self) -> bool {
         self.get(ENVELOPE).is_some_and(Envelope::needs_customer)
     }
-    /// Whether the ETag may be something else than the MD5. Objects of earlier releases have the MD5 all the same.
+    /// Whether the ETag may be something else than the MD5. A new object then gets an opaque one; those of 0.1.0 have the MD5.
     pub fn has_opaque_etag(&self) -> bool {
         self.get(CUSTOMER_ALGORITHM).is_some() || self.get(SERVICE_KEY).is_some()
-    }
-    /// Whether a new object with this metadata, or a part of such an upload, gets an opaque ETag.
-    pub(crate) fn gets_opaque_etag(&self, algorithm: EtagAlgorithm, cluster_version: u8) -> bool {
-        self.has_opaque_etag() && (algorithm != EtagAlgorithm::Md5 || cluster_version >= OPAQUE_ETAGS_SINCE)
     }
 }

@@ -7,7 +7,7 @@
 //! has the first hex digits of the MD5 of each uploaded part, or the whole MD5 of an upload in one piece.
 //! `openlake-remote-uploaded` marks an object that the remote has from this cluster, and `openlake-remote-damaged` one whose bytes differ
 //! there. `openlake-remote-source` has the time of the last change of the endpoint before a fetch, if there was one.
-//! `openlake-remote-headers` marks an object whose upload has lost headers. Older records have none of these, and older nodes keep them.
+//! `openlake-remote-headers` marks an object whose upload has lost headers. Older records have none of these.
 //!
 //! The tombstone of an expiration has `openlake-remote-expired`: `TIME ETAG`, the remote's version that the rule was applied to.
 

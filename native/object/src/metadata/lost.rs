@@ -8,9 +8,6 @@ use bytes::Bytes;
 use openlake_drive::Head;
 use std::ops::{Range, RangeInclusive};
 
-/// The cluster version from which records may have the mark: older releases would serve the zeros.
-pub(crate) const LOST_RECORDS_SINCE: u8 = 4;
-
 const LOST: &str = "openlake-lost";
 const ALL: &str = "all";
 const EVERYTHING: Range<u64> = 0..u64::MAX;

@@ -12,10 +12,10 @@ use crate::metadata::Metadata;
 use crate::metadata::info::ObjectInfo;
 use crate::metadata::version_id::first_proposed;
 use crate::multipart::finished::{ExpectedChecksum, finished_metadata, must_have};
-use crate::multipart::manifest::{Manifest, ManifestPart, PAGED_SINCE};
+use crate::multipart::manifest::{Manifest, ManifestPart};
 use crate::multipart::noncurrent::PARTS_OF;
 use crate::multipart::part::{CompletePart, PartInfo};
-use crate::multipart::past_attempts::{MARKED_SINCE, REPEATABLE_MS};
+use crate::multipart::past_attempts::REPEATABLE_MS;
 use crate::multipart::record::{Upload, UploadState};
 use crate::multipart::upload::UploadId;
 use crate::protocol::shared_write::SharedWrite;
@@ -125,8 +125,7 @@ impl UploadId<'_> {
                 Ok(manifest) => (manifest, write_id, since, false),
             },
             _ => {
-                let is_paged = self.coordinator.cluster_version() >= PAGED_SINCE;
-                let manifest = match choose(self.upload, named, &stored, is_paged) {
+                let manifest = match choose(self.upload, named, &stored) {
                     // Requests that remove parts change the record first. A scan beside them can miss both copies of a part.
                     Err(StoreError::InvalidPart(_)) if Upload::read(record).await?.unchanged() != upload.unchanged() => return Ok(None),
                     chosen => chosen?,
@@ -151,7 +150,7 @@ impl UploadId<'_> {
         }
         must_have(&metadata, expected)?;
         let was_unversioned = matches!(upload.state, UploadState::Completing { is_versioned: false, .. });
-        let is_versioned = self.versioning == Versioning::Enabled && !was_unversioned && self.coordinator.cluster_version() >= MARKED_SINCE;
+        let is_versioned = self.versioning == Versioning::Enabled && !was_unversioned;
         let completing = UploadState::Completing {
             write_id,
             since,
@@ -316,7 +315,7 @@ pub fn check_order(named: &[CompletePart]) -> Result<(), StoreError> {
 }
 
 /// The manifest for the client's list of parts, if that is valid. `stored` is ordered by number.
-fn choose(upload: [u8; 16], named: &[CompletePart], stored: &[(PartInfo, Head)], is_paged: bool) -> Result<Manifest, StoreError> {
+fn choose(upload: [u8; 16], named: &[CompletePart], stored: &[(PartInfo, Head)]) -> Result<Manifest, StoreError> {
     check_order(named)?;
     let mut parts = Vec::with_capacity(named.len());
     for (position, part) in named.iter().enumerate() {
@@ -335,7 +334,11 @@ fn choose(upload: [u8; 16], named: &[CompletePart], stored: &[(PartInfo, Head)],
         }
         parts.push(ManifestPart::of(info, head.write_id));
     }
-    let manifest = Manifest { upload, parts, is_paged };
+    let manifest = Manifest {
+        upload,
+        parts,
+        is_paged: true,
+    };
     match manifest.size() {
         Some(_) => Ok(manifest),
         None => Err(StoreError::Invalid("the parts' sizes add up to more than 2^64 bytes".to_owned())),

@@ -11,8 +11,8 @@
 //! ```
 //!
 //! A page is 64 parts; the last page also takes the remainder. The spare bytes of a page's first four parts hold its header: the offset of
-//! its first part in the object 8, upload id 16. So a page can be read without the others. All other spare bytes are zero. Releases before
-//! 0.2.0 ignore the spare bytes and byte 1.
+//! its first part in the object 8, upload id 16. So a page can be read without the others. All other spare bytes are zero. Manifests that
+//! were written before cluster version 3 have no page headers.
 //!
 //! A part's key consists of object key, upload id, part number and write id. So a part that comes later never replaces one in a manifest.
 
@@ -36,9 +36,6 @@ const ENTRIES_AT: usize = HEADER_BYTES + 16;
 const SPARE: Range<usize> = 2..8;
 const PAGE_PARTS: usize = 64;
 const PAGE_BYTES: usize = PAGE_PARTS * ENTRY_BYTES;
-/// The cluster version from which manifests get page headers. Older nodes read such a manifest, but one that continued its Complete would
-/// encode it without them, and shards of one write id must be of the same bytes.
-pub(super) const PAGED_SINCE: u8 = 3;
 
 /// One part of a finished upload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -237,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn page_headers_take_only_bytes_that_older_releases_ignore() {
+    fn page_headers_take_only_spare_bytes() {
         for count in [64, 127, 128, 1025, 10_000] {
             let manifest = |is_paged| Manifest {
                 upload: [9; 16],

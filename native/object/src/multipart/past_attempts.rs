@@ -18,8 +18,6 @@ use std::rc::Rc;
 /// An older Complete is only looked for, never proposed again. After an hour, a tombstone that would show that the object was deleted
 /// meanwhile may be collected.
 pub(super) const REPEATABLE_MS: u64 = 45 * 60 * 1000;
-/// From this cluster version on, every node calls [`mark_upload_done`].
-pub(super) const MARKED_SINCE: u8 = 5;
 
 impl UploadId<'_> {
     /// For the write `object` of the Complete that began at `since`.

@@ -26,8 +26,6 @@ use std::rc::Rc;
 const MAX_PARTS: u16 = 10_000;
 /// How often to try again if others change the upload's record meanwhile.
 const RACES: u32 = 16;
-/// Nodes that speak an older version of the protocol let Complete take any copy of a part, not only the last one.
-const LAST_COPY_COUNTS_SINCE: u8 = 2;
 
 impl UploadId<'_> {
     /// Stores a part in the home of its object, while the upload is open.
@@ -59,9 +57,7 @@ impl UploadId<'_> {
         };
         let mut received = receive_body(&part, write_id, body).await?;
         // By the upload's key, so that a part that is sent twice has one ETag.
-        if upload
-            .metadata
-            .gets_opaque_etag(body.etag_algorithm(), self.coordinator.cluster_version())
+        if upload.metadata.has_opaque_etag()
             && let Some(key) = opening.and_then(|opening| opening.key(None))
         {
             received.label.etag = key.etag(received.label.etag, number);
@@ -126,12 +122,7 @@ impl UploadId<'_> {
     ///
     /// A Complete that listed the parts before the newer copy was there may be about to choose one of these. It can do that only while the
     /// record is as it read it. So the record is written again first, and that Complete starts over.
-    ///
-    /// A node of 0.1.0 would choose one of them even then. While the cluster has such nodes, they stay until the upload ends.
     async fn remove_copies(&self, number: u16, older: Vec<WriteId>) -> Result<(), StoreError> {
-        if self.coordinator.cluster_version() < LAST_COPY_COUNTS_SINCE {
-            return Ok(());
-        }
         let record = self.record()?;
         for round in 0..RACES {
             if is_on(Mutation::PartUnderComplete) {

@@ -6,14 +6,13 @@
 //! - `state`: `open`, `completing`, `aborting`, `aborted`, `done` or `shared`
 //! - `write-id`: from `completing` on
 //! - `since` (a ballot): while `completing` or `aborting`
-//! - `versioned`: while `completing`, if versioning was enabled for every Complete; from cluster version 5 on
+//! - `versioned`: while `completing`, if versioning was enabled for every Complete; never in records from before cluster version 5
 //! - `size`, `etag`, `parts`, `origin`: when `done` or `shared`
 //!
 //! While `completing` its payload is the chosen manifest; otherwise it has none. Every version has a new random ETag, so that Complete and
 //! Abort race by If-Match.
 //!
-//! `shared` is `done` for an object whose manifest may have been written again under another write id (`store/change_metadata.rs`). Nodes
-//! of 0.1.0 would collect its parts as garbage, but they ignore records in an unknown state.
+//! `shared` is `done` for an object whose manifest may have been written again under another write id (`store/change_metadata.rs`).
 
 use crate::commit::condition::Condition;
 use crate::commit::label::Label;

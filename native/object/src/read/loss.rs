@@ -3,7 +3,7 @@
 
 use crate::body::stripe::{geometry_of, shards_needed};
 use crate::error::StoreError;
-use crate::metadata::lost::{LOST_RECORDS_SINCE, LostRanges};
+use crate::metadata::lost::LostRanges;
 use crate::metadata::version_id::VersionPlace;
 use crate::protocol::evaluate::{Finding, Found, evaluate};
 use crate::read::locate::{Need, locate};
@@ -143,12 +143,6 @@ pub(crate) async fn find_unresolvable(operation: &Rc<Operation>) -> Option<Locat
     find_loss(operation, &head).await.filter(|marked| marked.head.payload_size == 0)
 }
 
-/// Whether all slots answer, and too few have a shard of the newest version, which is `head`.
-pub(crate) async fn has_too_few_shards(operation: &Rc<Operation>, head: &Head) -> bool {
-    let newest = newest_on_all(operation).await;
-    newest.is_some_and(|newest| newest.lacks_shards && newest.head.is_some_and(|found| found.origin == head.origin))
-}
-
 /// The stripes that have too few sound blocks. `None`: there is none, or some slot does not answer.
 async fn unreadable_among(operation: &Rc<Operation>, head: &Head, stripes: impl Iterator<Item = u64>) -> Option<Vec<u64>> {
     let mut unreadable = Vec::new();
@@ -166,7 +160,7 @@ async fn markable(operation: &Rc<Operation>) -> Option<(Head, Newest)> {
     // An upload's record passes its metadata on to the object, and the cluster cannot do without its own records.
     let is_client_data = key.bucket != RESERVED_BUCKET && key.space != Space::Upload && operation.target().properties().has_redundancy;
     let is_down = |slot: u8| coordinator.slot_health.is_down(operation.slot_id(slot));
-    if !is_client_data || coordinator.cluster_version() < LOST_RECORDS_SINCE || operation.slots().any(is_down) {
+    if !is_client_data || operation.slots().any(is_down) {
         return None;
     }
     let newest = newest_on_all(operation).await?;

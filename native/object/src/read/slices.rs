@@ -39,7 +39,7 @@ pub(crate) fn plan_slices(geometry: &Geometry, bytes: Range<u64>) -> SlicePlan {
     plan
 }
 
-/// Bytes that came with a slot's state. Nodes of 0.5.0 send whole blocks, and so does every node for a small object.
+/// Bytes that came with a slot's state. A small object comes as a whole block.
 #[derive(Clone, Debug)]
 enum Content {
     Slice(Box<SliceBytes>),

@@ -13,9 +13,6 @@ use openlake_peer::{ClusterLayout, NodeAnswer, NodeRequest};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// Nodes of earlier cluster versions would serve families that have moved.
-const MOVES_FROM_VERSION: u8 = 3;
-
 fn waiting(message: String) -> Halt {
     Halt::Waiting(WAITING_FOR_NODES, message)
 }
@@ -91,12 +88,7 @@ impl Mover {
     }
 
     async fn check_nodes_have(&self, layout: &ClusterLayout) -> Result<(), Halt> {
-        let (version, epoch) = (self.coordinator.cluster_version(), layout.placements.epoch);
-        // After a write-off, nodes cannot join and learn the version until the sets have entered. Its move began earlier.
-        let begins_move = layout.placements.moves.last().is_some_and(|last| last.epoch == epoch);
-        if version < MOVES_FROM_VERSION && begins_move {
-            return Err(waiting(format!("the cluster version is {version}, {MOVES_FROM_VERSION} needed")));
-        }
+        let epoch = layout.placements.epoch;
         let answers = self.ask_nodes(layout.nodes.iter().map(|node| node.id).collect(), 0).await;
         match answers.iter().find(|(_, placement_epoch, _)| *placement_epoch < epoch) {
             Some((node, ..)) => Err(waiting(format!("node {node} has not received placement epoch {epoch} yet"))),

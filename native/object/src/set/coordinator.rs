@@ -16,7 +16,7 @@ use crate::set::hedge_budget::HedgeBudget;
 use crate::set::hints::Hints;
 use crate::set::key_queue::KeyQueue;
 use crate::set::manifest_cache::ManifestCache;
-use crate::set::narrow_coding::{self, NARROW_SINCE};
+use crate::set::narrow_coding;
 use crate::set::node_work::CoreWork;
 use crate::set::recent_reads::RecentReads;
 use crate::set::routing::Routing;
@@ -178,7 +178,7 @@ impl Coordinator {
         let buckets = self.buckets.get().and_then(Weak::upgrade);
         buckets.ok_or_else(|| StoreError::Unavailable("the node is shutting down".to_owned()))
     }
-    /// The newest protocol version that every node understands. What an older release would misread is written only from its version on.
+    /// The newest protocol version that every node understands. A new stored format may be written only from its version on.
     pub fn cluster_version(&self) -> u8 {
         self.cluster_version.current(&*self.slots)
     }
@@ -226,11 +226,11 @@ impl Coordinator {
     pub fn learn_min_ballot(&self, min_ballot: Ballot) {
         self.ballots.learn_min_ballot(self.wall_ms(), min_ballot);
     }
-    /// It is random, but says whether a small object gets the narrow coding.
+    /// It is random, but has the mark that gives a small object the narrow coding.
     pub fn new_write_id(&self) -> WriteId {
         let mut bytes = [0; 16];
         self.runtime.fill_random(&mut bytes);
-        narrow_coding::marked(WriteId(bytes), self.cluster_version() >= NARROW_SINCE)
+        narrow_coding::marked(WriteId(bytes))
     }
     /// Waits before another round, so that writers who race each other part: a random time up to twice as long each round. It starts at 4
     /// ms, or at what a round usually takes if that is more, and ends at half a second.

@@ -3,7 +3,7 @@
 use crate::set::operation::Operation;
 use openlake_direct::{Holder, READ_GRANT_LIFETIME, ShardMap, Span};
 use openlake_drive::WriteId;
-use openlake_peer::{Bearer, DIRECT_SINCE, ShardGrant};
+use openlake_peer::{Bearer, ShardGrant};
 use std::rc::Rc;
 
 /// The intakes of a write end sooner, unless its client makes progress.
@@ -21,8 +21,7 @@ impl Offer {
     /// With the holders that seem available, and are not slow. `None`: the cluster has no direct transfers.
     pub fn new(operation: &Rc<Operation>, write_id: WriteId, span: Span) -> Option<Offer> {
         let coordinator = &operation.coordinator;
-        let is_supported = coordinator.slots.mesh().is_some() && coordinator.cluster_version() >= DIRECT_SINCE;
-        if !is_supported || span.geometry.slots() != operation.quorum.slots() {
+        if coordinator.slots.mesh().is_none() || span.geometry.slots() != operation.quorum.slots() {
             return None;
         }
         let holder = |slot: u8| {

@@ -1,14 +1,12 @@
 //! Small objects have fewer data shards than their set, so that a read quorum can decode them (protocol.md, "Small objects").
 //!
-//! Several nodes may encode one write id, as when a version is kept or moved, and their shards must agree although they learn of a new
-//! cluster version at different times. So the write id says whether the narrow coding applies: its last three bytes are then the three
-//! before them, XORed with a constant. Its complement, which names a noncurrent copy, has that property too.
+//! Those that were written before cluster version 7 have the coding of their set. Several nodes may encode one write id, as when a version
+//! is kept or moved, and their shards must agree. So the write id says whether the narrow coding applies: its last three bytes are then
+//! the three before them, XORed with a constant. Its complement, which names a noncurrent copy, has that property too.
 
 use crate::set::quorum::Quorum;
 use openlake_drive::WriteId;
 
-/// The cluster version from which write ids get the mark.
-pub(crate) const NARROW_SINCE: u8 = 7;
 /// Shards take at most so many times the object's size, unless the set's own coding takes more.
 const MAX_EXPANSION: usize = 6;
 const MARK: [u8; 3] = [0x6e, 0x61, 0x72];
@@ -21,14 +19,10 @@ pub(crate) fn allows_narrow(write_id: WriteId) -> bool {
     write_id.0[13..] == mark_of(write_id)
 }
 
-/// A random write id with or without the mark.
-pub(crate) fn marked(mut random: WriteId, is_marked: bool) -> WriteId {
-    if is_marked {
-        let mark = mark_of(random);
-        random.0[13..].copy_from_slice(&mark);
-    } else if allows_narrow(random) {
-        random.0[15] ^= 1;
-    }
+/// A random write id with the mark.
+pub(crate) fn marked(mut random: WriteId) -> WriteId {
+    let mark = mark_of(random);
+    random.0[13..].copy_from_slice(&mark);
     random
 }
 
@@ -45,9 +39,10 @@ mod tests {
     #[test]
     fn a_write_id_and_its_twin_agree_on_the_coding() {
         for byte in 0..=u8::MAX {
-            let random = WriteId(std::array::from_fn(|index| byte.wrapping_mul(index as u8 + 1)));
-            for (write_id, is_marked) in [(random, true), (random, false), (marked(random, true), false)] {
-                let write_id = marked(write_id, is_marked);
+            let with_mark = marked(WriteId(std::array::from_fn(|index| byte.wrapping_mul(index as u8 + 1))));
+            let mut without_mark = with_mark;
+            without_mark.0[15] ^= 1;
+            for (write_id, is_marked) in [(with_mark, true), (without_mark, false)] {
                 assert_eq!([allows_narrow(write_id), allows_narrow(twin(write_id))], [is_marked; 2]);
             }
         }

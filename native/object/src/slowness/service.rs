@@ -9,7 +9,7 @@ use crate::slowness::message::{Message, send};
 use crate::slowness::panel::probers;
 use bytes::Bytes;
 use openlake_io::Instant;
-use openlake_peer::{PROBES_SINCE, SlotId, decode_all, encode_all};
+use openlake_peer::{SlotId, decode_all, encode_all};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -81,7 +81,7 @@ impl Slowness {
             record.next_report = now.after(REPORT_INTERVAL);
         }
         let slow = coordinator.slot_health.slow_slots(set, None);
-        if slow >> slot.slot & 1 == 1 || coordinator.cluster_version() < PROBES_SINCE {
+        if slow >> slot.slot & 1 == 1 {
             return;
         }
         let is_sound = |other: u8| slow >> other & 1 == 0 && coordinator.slots.is_reachable(SlotId { slot: other, ..slot });

@@ -1,7 +1,6 @@
 //! Chooses the encryption of a new object: from its request, or else from the bucket's default.
 //!
-//! Nodes of 0.1.0 would return the ciphertext as the object. So a cluster without master keys encrypts nothing, not even with SSE-C: nodes
-//! get their master keys only when all of them can read encrypted objects.
+//! A cluster without master keys encrypts nothing, not even with SSE-C.
 
 use crate::body::encryption::{AskedEncryption, CustomerKey, NewEncryption, new_data_key, place_of};
 use crate::body::wrapping_keys::{KeyService, ServiceKey, WantedKey};
@@ -62,7 +61,7 @@ impl Store {
                     (Wrapping::Service { name, ciphertext }, secret, pairs)
                 }
             };
-            let (data_key, envelope) = new_data_key(&self.coordinator.runtime, self.cluster_version(), wrapping, &secret, &place);
+            let (data_key, envelope) = new_data_key(&self.coordinator.runtime, wrapping, &secret, &place);
             pairs.push((ENVELOPE.to_owned(), envelope));
             Ok(Some(NewEncryption { key: data_key, pairs }))
         })

@@ -8,8 +8,6 @@ use crate::store::Store;
 const SETTING: &str = "etag";
 const CRC64: &str = "CRC64";
 const MD5: &str = "MD5";
-/// Older nodes refuse to complete an upload whose parts have such ETags, and drop the suffix when they copy a version's shards.
-const CRC64_ETAGS_SINCE: u8 = 3;
 
 impl Store {
     /// Whether the bucket is set to MD5, and does not merely have it by default.
@@ -24,9 +22,6 @@ impl Store {
     /// SSE-C, or its client has asked for that.
     pub fn etag_of_new<'a>(&'a self, bucket: &'a str, wants_crc64: bool) -> Pending<'a, EtagAlgorithm> {
         Box::pin(async move {
-            if self.cluster_version() < CRC64_ETAGS_SINCE {
-                return Ok(EtagAlgorithm::Md5);
-            }
             if wants_crc64 || !self.buckets.find(bucket).await?.properties().has_md5_etags {
                 return Ok(EtagAlgorithm::Crc64);
             }

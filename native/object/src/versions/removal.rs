@@ -35,8 +35,6 @@ use std::rc::Rc;
 const TRIES: u32 = 16;
 /// Noncurrent versions that are asked for to find the next older one.
 const FEW_ROWS: usize = 8;
-/// The cluster version from which drives count a restored version once.
-const RESTORED_SINCE: u8 = 3;
 
 /// Decides from its record whether a version may be removed.
 pub(crate) type MayGo = Rc<dyn Fn(&Head) -> Result<(), StoreError>>;
@@ -189,9 +187,11 @@ async fn remove_newest(
             } else {
                 metadata
             };
-            // Drives of older releases would count the record without regard to the mark, and keep that count.
-            let is_marked = head.kind == Kind::Data && object.coordinator.cluster_version() >= RESTORED_SINCE;
-            let metadata = if is_marked { as_restored(&metadata) } else { metadata };
+            let metadata = if head.kind == Kind::Data {
+                as_restored(&metadata)
+            } else {
+                metadata
+            };
             let copied = copy_version(&noncurrent, located, &write, write_id, metadata, &rules).await;
             match copied {
                 Ok(_) => {}

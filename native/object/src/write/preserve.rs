@@ -9,10 +9,8 @@ use crate::commit::promises::newest_without;
 use crate::commit::rules::WriteRules;
 use crate::error::StoreError;
 use crate::metadata::info::last_modified_ms;
-use crate::metadata::lost::LOST_RECORDS_SINCE;
 use crate::metadata::version_id::{VersionId, VersionPlace, as_same_version, without_removal};
 use crate::read::locate::{Need, locate};
-use crate::read::loss::has_too_few_shards;
 use crate::read::version::{Located, ReadError};
 use crate::set::bucket_view::Versioning;
 use crate::set::noncurrent_key::{noncurrent_key, twin};
@@ -51,12 +49,6 @@ fn preserve(operation: Rc<Operation>, head: Head, holders: SlotMask) -> LocalBox
             }
             Err(ReadError::Vanished | ReadError::Failed(StoreError::ConditionalConflict)) => Ok(false),
             Err(ReadError::Failed(StoreError::Moved)) => Err(StoreError::Moved),
-            // It is unrecoverable and cannot be marked yet. Its key must not stay blocked.
-            Err(ReadError::Failed(_))
-                if source.coordinator.cluster_version() < LOST_RECORDS_SINCE && has_too_few_shards(&source, &head).await =>
-            {
-                Ok(true)
-            }
             // The write itself has proposed nothing for this.
             Err(ReadError::Failed(error)) => Err(error.before_any_write()),
         }

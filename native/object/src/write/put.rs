@@ -66,7 +66,7 @@ pub(crate) async fn receive_object(operation: &Rc<Operation>, write_id: WriteId,
     };
     let mut received = receive_body(operation, write_id, body).await?;
     if let Some(key) = key
-        && Metadata::decode(&received.label.metadata).gets_opaque_etag(body.etag_algorithm(), operation.coordinator.cluster_version())
+        && Metadata::decode(&received.label.metadata).has_opaque_etag()
     {
         received.label.etag = key.etag(received.label.etag, 0);
     }

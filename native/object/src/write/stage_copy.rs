@@ -18,7 +18,7 @@ enum Copied {
     Complete(Ballot),
     /// The slot is slow, or did not answer: it would miss any other write too.
     Missing,
-    /// It lacks some of the bytes, or knows no such request. They have to be sent.
+    /// It lacks some of the bytes. They have to be sent.
     Impossible,
 }
 

@@ -13,9 +13,6 @@ use futures_util::stream::FuturesUnordered;
 use openlake_drive::{Answer, Ballot, Request, Shard, WriteId};
 use std::rc::Rc;
 
-/// The cluster version from which drives may share shards: older releases cannot open a drive that does.
-pub(crate) const SHARING_SINCE: u8 = 3;
-
 /// What the slots answered.
 #[derive(Default)]
 struct Shares {
@@ -27,7 +24,7 @@ struct Shares {
 
 /// Whether the operation's record can share the shards of `source`.
 pub(crate) fn may_share(operation: &Operation, source: &StoredBytes) -> bool {
-    let can_share = operation.coordinator.cluster_version() >= SHARING_SINCE && operation.target().properties().reuses_shards;
+    let can_share = operation.target().properties().reuses_shards;
     can_share && source.set == operation.set().id && source.are_of_object(&operation.key)
 }
 
@@ -108,7 +105,7 @@ async fn share(operation: &Rc<Operation>, write_id: WriteId, source: &StoredByte
                 shares.staged |= bit(slot);
                 shares.min_ballot = shares.min_ballot.max(min_ballot);
             }
-            Ok(Answer::Gone | Answer::Blocks(_)) => shares.lacking |= bit(slot),
+            Ok(Answer::Gone) => shares.lacking |= bit(slot),
             _ => {}
         }
         let left_out = operation.slots_to_leave_out(shares.staged | !answered);

@@ -23,29 +23,27 @@
 //! 20 set view      generation u32, backfilling u8, serves u8, round 16, owners list owner
 //! 21 usage         list (bucket u64, 8 numbers u64, in the order of a drive's manifest), has more u8, is whole u8
 //! 22 inline shards list option block
-//! 23 handoff       sequence u64, epoch u32, purged u8, used bytes u64, capacity bytes u64     (version 3)
-//! 24 redirect      bytes (cursors)                                                            (version 3; before: wrong)
-//! 25 sealed                                                                                   (version 3; before: wrong)
-//! 26 routed page   bytes (cursors), the fields of a page                                      (version 3; before: wrong)
-//! 27 found         bytes (a bit for each name)                                                (version 3)
-//! 28 cache usage   generation u64, list cache usage                                           (version 3)
-//! 29 supplied      shard digests                                                              (version 4)
-//! 30 states        list option (state, option shard)                                          (version 4)
-//! 31 witnessed     the fields of a set view, watermark, confirmed by u64                      (version 6)
+//! 23 handoff       sequence u64, epoch u32, purged u8, used bytes u64, capacity bytes u64
+//! 24 redirect      bytes (cursors)
+//! 25 sealed
+//! 26 routed page   bytes (cursors), the fields of a page
+//! 27 found         bytes (a bit for each name)
+//! 28 cache usage   generation u64, list cache usage
+//! 29 supplied      shard digests
+//! 30 states        list option (state, option shard)
+//! 31 witnessed     the fields of a set view, watermark, confirmed by u64
 //! 32 slice         state, write id 16, block u32, offset u32, the stored checksum of the block u64,
-//!                  those of its bytes before and after the slice 2 u64, bytes bulk            (version 7)
-//! 33 load          work u64, time of a probe u64 in microseconds                              (version 7)
-//! 40 declined                                                                                 (version 4; before: ack)
+//!                  those of its bytes before and after the slice 2 u64, bytes bulk
+//! 33 load          work u64, time of a probe u64 in microseconds
+//! 40 declined
 //! ```
 
 use super::record::{decode_spot, encode_spot};
-use super::{Cursor, DECLINES_SINCE, DecodeError, HANDOFFS_SINCE, Wire, Writer};
+use super::{Cursor, DecodeError, Wire, Writer};
 use openlake_drive::{Answer, BucketUsage, Covers, ScanRows, SetView};
 
-/// The error text of a blank drive. Nodes of 0.1.0 recognize a blank drive only by this text.
+/// A blank drive has no tag of its own: it responds with `failed` and this text.
 const BLANK: &str = "the drive is blank and waits for its adoption";
-/// What an older node gets instead of a response that only a coordinator with cursors can interpret.
-const REBALANCED: &str = "this set takes part in rebalancing, which needs protocol version 3";
 
 fn encode_page(writer: &mut Writer<'_>, rows: &ScanRows, covers: &Covers, backfilling: bool) {
     rows.encode(writer);
@@ -210,9 +208,6 @@ impl Wire for Answer {
                 writer.u8(23);
                 status.encode(writer);
             }
-            Answer::Redirect(_) | Answer::Sealed | Answer::RoutedPage { .. } if writer.version() < HANDOFFS_SINCE => {
-                Answer::Wrong(REBALANCED.to_owned()).encode(writer);
-            }
             Answer::Redirect(cursors) => {
                 writer.u8(24);
                 Wire::encode(cursors, writer);
@@ -249,7 +244,6 @@ impl Wire for Answer {
                 writer.u64(*work_bytes);
                 writer.u64(*probe_us);
             }
-            Answer::Declined if writer.version() < DECLINES_SINCE => Answer::Ack.encode(writer),
             Answer::Declined => writer.u8(40),
             Answer::Blank => Answer::Failed(BLANK.to_owned()).encode(writer),
         }

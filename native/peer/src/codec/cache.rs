@@ -1,4 +1,4 @@
-//! The wire format of what cache buckets add to requests and responses (version 3).
+//! The wire format of what cache buckets add to requests and responses.
 //!
 //! ```text
 //! cache route   generation u64, share bytes u64, max bytes u64, max age u32 (seconds)
@@ -8,11 +8,6 @@
 use super::{Cursor, DecodeError, Wire, Writer};
 use bytes::Bytes;
 use openlake_drive::{CacheRoute, CacheUsage, MAX_LOOKUPS, Request};
-
-/// The protocol version that added cache buckets.
-pub const CACHES_SINCE: u8 = 3;
-/// Before this version, a home acknowledges a write that it declines like one that it stores.
-pub const DECLINES_SINCE: u8 = 4;
 
 wire_struct!(
     CacheRoute {

@@ -3,8 +3,8 @@
 //! ```text
 //! request       set u32, slot u8, epoch u32, generation u32 (0: any), fence (0; or 1, bucket u64, revision 16;
 //!               or 2, bucket, revision, signer u64, revision 16),
-//!               if 0x80 is added to the fence's first byte: placement epoch u32, seal u64 (version 3),
-//!               if 0x40 is added to it: cache route (version 3),
+//!               if 0x80 is added to the fence's first byte: placement epoch u32, seal u64,
+//!               if 0x40 is added to it: cache route,
 //!               deadline u32 (milliseconds from the arrival on), clock u64 (of the sender)
 //! answer        generation u32 (of the drive; 0: no drive answered), clock u64
 //! node request  clock u64
@@ -45,7 +45,7 @@ pub struct NodeEnvelope {
     pub clock: u64,
 }
 
-/// A fence with a signer is only sent with protocol version 2 or later. `flags` are added to its first byte.
+/// `flags` are added to the fence's first byte.
 fn write_fence(fence: Option<Fence>, flags: u8, writer: &mut Writer<'_>) {
     let Some(Fence { bucket, revision, signer }) = fence else {
         return writer.u8(flags);
@@ -87,7 +87,6 @@ impl Wire for RequestEnvelope {
         writer.u8(self.slot.slot);
         writer.u32(self.epoch);
         writer.u32(self.generation);
-        // Whatever the link's version: an older node must fail to decode a route, not serve the request without it.
         let Route { epoch, seal, cache } = self.route;
         let is_routed = (epoch, seal) != (0, 0);
         let flags = if is_routed { ROUTED } else { 0 } | cache.map_or(0, |_| CACHED);

@@ -4,7 +4,7 @@
 //!  0  magic    u16  0x4c4f
 //!  2  version  u8   1 in the handshake of all versions, then the one agreed there
 //!  3  kind     u8   1 request, 2 answer, 3 notice (a request without an answer), 4 node request, 5 node answer,
-//!                   6 credit, 7 queued, 8 grant, 9 region, 10 destination, 11 delivered, 12 lease request, 13 lease,
+//!                   6 credit, 7 queued, 8 grant, 9 region, 11 delivered, 12 lease request, 13 lease,
 //!                   14 placement, 16 hello, 17 welcome, 18 confirm, 19 ready, 20 refused
 //!  4  flags    u32  1: the bulk is blocks, which carry checksums of their own; the frame's leaves them out
 //!                   2: the bulk is in the region that was exposed for it
@@ -35,19 +35,6 @@ const MAGIC: u16 = 0x4c4f;
 const BLOCKS_CHECK_THEMSELVES: u32 = 1;
 const IN_REGION: u32 = 2;
 const REGION_LOST: u32 = 4;
-/// The first protocol version in which bulk may be transferred by RDMA.
-pub const REGIONS_SINCE: u8 = 2;
-/// The first protocol version in which a request may carry blocks with their checksums.
-pub const STAGED_BLOCKS_SINCE: u8 = 3;
-/// The first protocol version in which writes into a client's memory need a lease. Older nodes take no part in direct delivery.
-pub const LEASES_SINCE: u8 = 3;
-/// The first protocol version in which a node confirms its RDMA writes, and exposes regions that allow it. Older peers get bulk by TCP, and
-/// are not asked to write into a client's memory.
-pub const VISIBLE_WRITES_SINCE: u8 = 4;
-/// The first protocol version in which the bulk in a region is encrypted if the connection has TLS, and batch reads use regions.
-pub const SEALED_REGIONS_SINCE: u8 = 6;
-/// The first protocol version in which a delivery places each block, and one lease covers all of them.
-pub const PLACEMENTS_SINCE: u8 = 6;
 
 /// The location of a frame's bulk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -73,7 +60,6 @@ pub enum FrameKind {
     Queued = 7,
     Grant = 8,
     Region = 9,
-    Destination = 10,
     Delivered = 11,
     LeaseRequest = 12,
     Lease = 13,
@@ -88,8 +74,8 @@ pub enum FrameKind {
 impl FrameKind {
     fn from_byte(byte: u8) -> Option<FrameKind> {
         use FrameKind::{
-            Answer, Confirm, Credit, Delivered, Destination, Grant, Hello, Lease, LeaseRequest, NodeAnswer, NodeRequest, Notice, Placement,
-            Queued, Ready, Refused, Region, Request, Welcome,
+            Answer, Confirm, Credit, Delivered, Grant, Hello, Lease, LeaseRequest, NodeAnswer, NodeRequest, Notice, Placement, Queued,
+            Ready, Refused, Region, Request, Welcome,
         };
         [
             Request,
@@ -101,7 +87,6 @@ impl FrameKind {
             Queued,
             Grant,
             Region,
-            Destination,
             Delivered,
             LeaseRequest,
             Lease,
@@ -187,7 +172,7 @@ impl Header {
         has_checked_bulk: bool,
     ) -> [u8; HEADER_BYTES] {
         let bulk_bytes: usize = bulk.clone().map(<[u8]>::len).sum();
-        let bulk_unchecked = bulk_bytes > 0 && (kind == FrameKind::Answer || has_checked_bulk && may_carry_blocks(kind, version));
+        let bulk_unchecked = bulk_bytes > 0 && (kind == FrameKind::Answer || has_checked_bulk && kind == FrameKind::Request);
         let mut bytes = [0; HEADER_BYTES];
         bytes[..2].copy_from_slice(&MAGIC.to_le_bytes());
         bytes[2] = version;
@@ -235,11 +220,11 @@ impl Header {
         let bulk_unchecked = flags & BLOCKS_CHECK_THEMSELVES != 0;
         let place = match flags & !BLOCKS_CHECK_THEMSELVES {
             0 => BulkPlace::Here,
-            IN_REGION if version >= REGIONS_SINCE => BulkPlace::Region,
-            REGION_LOST if version >= REGIONS_SINCE => BulkPlace::HereAfterAll,
+            IN_REGION => BulkPlace::Region,
+            REGION_LOST => BulkPlace::HereAfterAll,
             _ => return Err(FrameError::Damaged),
         };
-        if bulk_unchecked && !may_carry_blocks(kind, version) {
+        if bulk_unchecked && !matches!(kind, FrameKind::Answer | FrameKind::Request) {
             return Err(FrameError::Damaged);
         }
         let request = (number >> 64) as u64;
@@ -268,10 +253,6 @@ impl Header {
             Err(FrameError::Damaged)
         }
     }
-}
-
-fn may_carry_blocks(kind: FrameKind, version: u8) -> bool {
-    kind == FrameKind::Answer || (kind == FrameKind::Request && version >= STAGED_BLOCKS_SINCE)
 }
 
 #[cfg(test)]

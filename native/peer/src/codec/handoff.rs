@@ -4,9 +4,6 @@
 use super::{Cursor, DecodeError, Wire, Writer};
 use openlake_drive::{Cursors, HandoffState, HandoffStatus};
 
-/// The protocol version that added routes, handoffs and redirects.
-pub const HANDOFFS_SINCE: u8 = 3;
-
 fn decode_embedded<T>(cursor: &mut Cursor<'_>, field: &'static str, decode: fn(&[u8]) -> Option<T>) -> Result<Box<T>, DecodeError> {
     let length = cursor.u32()? as usize;
     decode(cursor.take(length)?).map(Box::new).ok_or(DecodeError::Malformed { field })

@@ -7,9 +7,6 @@
 
 use openlake_drive::{ExpectedShard, ShardDigests};
 
-/// The protocol version that added direct transfers.
-pub const DIRECT_SINCE: u8 = 4;
-
 wire_struct!(ExpectedShard { key, write_id, block_shift, length, seed, is_data as "is data"; signer }, min_bytes = 42);
 
 wire_struct!(

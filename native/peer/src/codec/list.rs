@@ -5,16 +5,12 @@ use super::{Cursor, DecodeError, Writer};
 use bytes::Bytes;
 use openlake_drive::{Request, Shows, Space};
 
-/// The protocol versions that added `list`, and `list versions` and `list pending`.
-const LISTS_SINCE: u8 = 2;
-const VERSION_LISTS_SINCE: u8 = 4;
-
 pub(super) const SCAN: u8 = 8;
 pub(super) const LIST: u8 = 16;
 pub(super) const LIST_VERSIONS: u8 = 55;
 pub(super) const LIST_PENDING: u8 = 56;
 
-/// `listing`: the delimiter, and what is shown. An older node gets a scan, which may return more rows than a list needs.
+/// `listing`: the delimiter, and what is shown. A scan has none.
 pub(super) fn encode_range(
     writer: &mut Writer<'_>,
     (bucket, space): (u64, Space),
@@ -23,10 +19,10 @@ pub(super) fn encode_range(
     listing: Option<(&Bytes, Shows)>,
 ) {
     let (tag, delimiter) = match listing {
-        Some((delimiter, Shows::Objects)) if writer.version() >= LISTS_SINCE => (LIST, Some(delimiter)),
-        Some((delimiter, Shows::Markers)) if writer.version() >= VERSION_LISTS_SINCE => (LIST_VERSIONS, Some(delimiter)),
-        Some((delimiter, Shows::Pending { .. })) if writer.version() >= VERSION_LISTS_SINCE => (LIST_PENDING, Some(delimiter)),
-        _ => (SCAN, None),
+        Some((delimiter, Shows::Objects)) => (LIST, Some(delimiter)),
+        Some((delimiter, Shows::Markers)) => (LIST_VERSIONS, Some(delimiter)),
+        Some((delimiter, Shows::Pending { .. })) => (LIST_PENDING, Some(delimiter)),
+        None => (SCAN, None),
     };
     writer.u8(tag);
     writer.u64(bucket);
@@ -37,7 +33,7 @@ pub(super) fn encode_range(
     }
     writer.bytes(from);
     writer.u32(limit);
-    if let (LIST_PENDING, Some((_, Shows::Pending { link }))) = (tag, listing) {
+    if let Some((_, Shows::Pending { link })) = listing {
         writer.u64(link);
     }
 }

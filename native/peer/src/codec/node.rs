@@ -3,32 +3,23 @@
 //! ```text
 //! request  1 touched  bucket u64, revision 16, name text
 //!          2 ping
-//!          3 region   bytes u32                                                     (version 2)
-//!          4 latency                                                                (version 3; before: ping)
-//!          5 layout   reload for u32                                                (version 3; before: ping)
-//!          6 job      bytes                                                         (version 4; before: ping)
-//!          7 region   bytes u32, set u32, slot u8                                   (version 6; before: 3)
-//!          8 health   bytes; the answer is that of a job                            (version 7; before: ping)
+//!          3 region   bytes u32
+//!          4 latency
+//!          5 layout   reload for u32
+//!          6 job      bytes
+//!          7 region   bytes u32, set u32, slot u8
+//!          8 health   bytes; the answer is that of a job
 //! answer   1 done
 //!          3 passing
 //!          2 pong     wall clock u64 in milliseconds since 1970, loaded u8
-//!          4 region   option region                                                 (version 2)
-//!          5 latency  buckets u8, for each the number of requests u64               (version 3)
-//!          6 layout   placement epoch u32, reloaded for u32                         (version 3)
-//!          7 job      bytes                                                         (version 4)
+//!          4 region   option region
+//!          5 latency  buckets u8, for each the number of requests u64
+//!          6 layout   placement epoch u32, reloaded for u32
+//!          7 job      bytes
 //! ```
 
-use super::{Cursor, DecodeError, HANDOFFS_SINCE, Wire, Writer};
+use super::{Cursor, DecodeError, Wire, Writer};
 use crate::{NodeAnswer, NodeRequest, SlotId};
-
-/// The protocol version that added `latency`.
-const LATENCY_SINCE: u8 = 3;
-/// The protocol version that added `job`.
-pub const JOBS_SINCE: u8 = 4;
-/// The protocol version that added `health`, and the probes of drives.
-pub const PROBES_SINCE: u8 = 7;
-/// The protocol version in which a request for a region names the slot.
-const REGION_SLOTS_SINCE: u8 = 6;
 
 wire_struct!(SlotId { set, slot }, min_bytes = 5);
 
@@ -43,28 +34,24 @@ impl Wire for NodeRequest {
                 writer.bytes(name.as_bytes());
             }
             NodeRequest::Ping => writer.u8(2),
-            NodeRequest::Region { bytes, slot: Some(slot) } if writer.version() >= REGION_SLOTS_SINCE => {
+            NodeRequest::Region { bytes, slot: Some(slot) } => {
                 writer.u8(7);
                 writer.u32(*bytes);
                 slot.encode(writer);
             }
-            NodeRequest::Region { bytes, .. } => {
+            NodeRequest::Region { bytes, slot: None } => {
                 writer.u8(3);
                 writer.u32(*bytes);
             }
-            NodeRequest::Latency if writer.version() < LATENCY_SINCE => NodeRequest::Ping.encode(writer),
             NodeRequest::Latency => writer.u8(4),
-            NodeRequest::Layout { .. } if writer.version() < HANDOFFS_SINCE => NodeRequest::Ping.encode(writer),
             NodeRequest::Layout { reload_for } => {
                 writer.u8(5);
                 writer.u32(*reload_for);
             }
-            NodeRequest::Job(_) if writer.version() < JOBS_SINCE => NodeRequest::Ping.encode(writer),
             NodeRequest::Job(job) => {
                 writer.u8(6);
                 writer.bytes(job);
             }
-            NodeRequest::Health(_) if writer.version() < PROBES_SINCE => NodeRequest::Ping.encode(writer),
             NodeRequest::Health(message) => {
                 writer.u8(8);
                 writer.bytes(message);

@@ -3,7 +3,7 @@
 //! ```text
 //! key     bucket u64, space u8, name bytes
 //! coding  data u8, parity u8, block shift u8, flags u8 (1 whole, 2 manifest)
-//! shard   form u8: 0 none | 1 inline: bulk | 2 staged: length u64 | 3 held | 4 copied: bulk (version 3; before: inline)
+//! shard   form u8: 0 none | 1 inline: bulk | 2 staged: length u64 | 3 held | 4 copied: bulk
 //! record  ballot 16, write id 16, origin 16, base option ballot, flags u8 (1 tombstone, 2 unconditional), size u64,
 //!         etag 16, etag parts u16, metadata bytes, coding 4, slot u8, payload size u64, shard
 //! ```
@@ -104,19 +104,16 @@ impl Wire for Coding {
     }
 }
 
-/// The protocol version that added the shard form `copied`.
-const COPIED_SINCE: u8 = 3;
-
 impl Wire for Shard {
     const MIN_BYTES: usize = 1;
     fn encode(&self, writer: &mut Writer<'_>) {
         match self {
             Shard::None => writer.u8(0),
-            Shard::Copied(bytes) if writer.version() >= COPIED_SINCE => {
+            Shard::Copied(bytes) => {
                 writer.u8(4);
                 writer.bulk(bytes);
             }
-            Shard::Inline(bytes) | Shard::Copied(bytes) => {
+            Shard::Inline(bytes) => {
                 writer.u8(1);
                 writer.bulk(bytes);
             }

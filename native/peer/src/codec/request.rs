@@ -2,9 +2,8 @@
 //!
 //! ```text
 //!  1 read        key, want u8: 0 heads | 1 blocks: first u32, count u32 | 2 base (cache buckets)
-//!                    | 3 slice | 4 guessed slice: block u32, offset u32, length u32                (version 7; before: blocks)
+//!                    | 3 slice | 4 guessed slice: block u32, offset u32, length u32
 //!  2 blocks      key, write id 16, first u32, count u32
-//!  3 stage       key, write id 16, block shift u8, shard length u64, offset u64, bytes bulk
 //!  4 unstage     write id 16
 //!  5 prepare     key, ballot 16
 //!  6 accept      key, record
@@ -17,52 +16,30 @@
 //! 13 digest      bucket u64, space u8, from bytes, to option bytes
 //! 14 missed      keys list key, lost u8
 //! 15 slot ownership  step u8: 0 ask | 1 announce: round 16 | 2 take: round 16, owner | 3 filled: slot u8, generation u32
-//!                    | 4 witness: owner, watermark, option (drive 16, watermark)                  (version 6; before: ask)
-//! 16 list          bucket u64, space u8, prefix bytes, delimiter bytes, from bytes, limit u32     (version 2; before: scan)
-//! 17 stage copy    key, write id 16, source key, source write id 16, first u32, count u32          (version 2)
-//! 18 usage         from u64, limit u32                                                            (version 2; before: next space)
-//! 20 stage share   key, write id 16, source key, source write id 16                                (version 3)
-//! 21 stage blocks  key, write id 16, block shift u8, shard length u64, offset u64, list block      (version 3; before: stage)
-//! 22 inline shards list (key, write id 16)                                                        (version 3; before: next space)
-//! 23 handoff       option bytes (handoff state)                                                   (version 3; before: next space)
-//! 24 cache lookup  bucket u64, names list bytes                                                   (version 3)
-//! 25 cache usage   buckets list u64                                                               (version 3)
-//! 26 open intake   expected shard                                                                 (version 4; before: next space)
-//! 27 close intake  write id 16                                                                    (version 4; before: next space)
-//! 28 read many     bucket u64, names list bytes                                                   (version 4; before: next space)
-//! 29 probe         as stage blocks                                                                (version 7; before: next space)
-//! 30 load                                                                                         (version 7; before: next space)
-//! 55 list versions as list                                                                        (version 4; before: scan)
-//! 56 list pending  as list, link u64                                                              (version 4; before: scan)
+//!                    | 4 witness: owner, watermark, option (drive 16, watermark)
+//! 16 list          bucket u64, space u8, prefix bytes, delimiter bytes, from bytes, limit u32
+//! 17 stage copy    key, write id 16, source key, source write id 16, first u32, count u32
+//! 18 usage         from u64, limit u32
+//! 20 stage share   key, write id 16, source key, source write id 16
+//! 21 stage         key, write id 16, block shift u8, shard length u64, offset u64, list block
+//! 22 inline shards list (key, write id 16)
+//! 23 handoff       option bytes (handoff state)
+//! 24 cache lookup  bucket u64, names list bytes
+//! 25 cache usage   buckets list u64
+//! 26 open intake   expected shard
+//! 27 close intake  write id 16
+//! 28 read many     bucket u64, names list bytes
+//! 29 probe         as stage
+//! 30 load
+//! 55 list versions as list
+//! 56 list pending  as list, link u64
 //! ```
 
 use super::list::{LIST, LIST_PENDING, LIST_VERSIONS, SCAN, decode_range, encode_range};
 use super::record::{decode_space, decode_spot, encode_spot};
-use super::stage::{decode_part, encode_part, encode_stage};
-use super::{Cursor, DIRECT_SINCE, DecodeError, HANDOFFS_SINCE, PROBES_SINCE, Wire, Writer, cache};
-use openlake_drive::{Key, Request, ShardName, Space, Step, WriteId};
-
-/// The protocol versions that added `stage copy`, `usage`, `stage share`, `inline shards` and `witness`.
-const COPIES_SINCE: u8 = 2;
-const USAGE_SINCE: u8 = 2;
-const SHARES_SINCE: u8 = 3;
-const INLINE_SHARDS_SINCE: u8 = 3;
-const WATERMARKS_SINCE: u8 = 6;
-
-/// Replaces a query that an older node does not support. It is free, and the caller finds nothing in its response.
-const PAST_LAST_BUCKET: Request = Request::NextSpace {
-    after: Some((u64::MAX, Space::Part)),
-};
-
-/// Replaces a stage request that an older node does not support: a read of nonexistent blocks, to which it responds `Gone`.
-fn nobodys_blocks(key: &Key, write_id: WriteId) -> Request {
-    Request::Blocks {
-        key: key.clone(),
-        write_id,
-        first: 0,
-        count: 0,
-    }
-}
+use super::stage::{decode_part, encode_part};
+use super::{Cursor, DecodeError, Wire, Writer, cache};
+use openlake_drive::{Request, ShardName, Step};
 
 wire_enum!(Step { 0 => Ask {}, 1 => Announce { round }, 2 => Take { round, owner }, 3 => Filled { slot, generation }, 4 => Witness { owner, watermark, witnessed } }, field = "step");
 
@@ -87,8 +64,10 @@ impl Wire for Request {
                 writer.u32(*first);
                 writer.u32(*count);
             }
-            Request::Stage(part) => encode_stage(writer, part),
-            Request::StageCopy { key, write_id, .. } if writer.version() < COPIES_SINCE => nobodys_blocks(key, *write_id).encode(writer),
+            Request::Stage(part) => {
+                writer.u8(21);
+                encode_part(writer, part);
+            }
             Request::StageCopy {
                 key,
                 write_id,
@@ -105,7 +84,6 @@ impl Wire for Request {
                 writer.u32(*first);
                 writer.u32(*count);
             }
-            Request::StageShare { key, write_id, .. } if writer.version() < SHARES_SINCE => nobodys_blocks(key, *write_id).encode(writer),
             Request::StageShare {
                 key,
                 write_id,
@@ -117,9 +95,6 @@ impl Wire for Request {
                 write_id.encode(writer);
                 source.encode(writer);
                 source_write_id.encode(writer);
-            }
-            Request::OpenIntake(_) | Request::CloseIntake { .. } | Request::ReadMany { .. } if writer.version() < DIRECT_SINCE => {
-                PAST_LAST_BUCKET.encode(writer)
             }
             Request::OpenIntake(shard) => {
                 writer.u8(26);
@@ -206,35 +181,26 @@ impl Wire for Request {
                 keys.encode(writer);
                 writer.u8(u8::from(*lost));
             }
-            Request::InlineShards { .. } if writer.version() < INLINE_SHARDS_SINCE => PAST_LAST_BUCKET.encode(writer),
             Request::InlineShards { names } => {
                 writer.u8(22);
                 names.encode(writer);
             }
-            Request::Handoff { .. } if writer.version() < HANDOFFS_SINCE => PAST_LAST_BUCKET.encode(writer),
             Request::Handoff { state } => {
                 writer.u8(23);
                 state.encode(writer);
             }
-            Request::Usage { .. } if writer.version() < USAGE_SINCE => PAST_LAST_BUCKET.encode(writer),
             Request::Usage { from, limit } => {
                 writer.u8(18);
                 writer.u64(*from);
                 writer.u32(*limit);
             }
-            Request::SlotOwnership {
-                step: Step::Witness { .. },
-            } if writer.version() < WATERMARKS_SINCE => {
-                Request::SlotOwnership { step: Step::Ask }.encode(writer);
-            }
             Request::SlotOwnership { step } => {
                 writer.u8(15);
                 step.encode(writer);
             }
-            Request::Probe(_) | Request::Load if writer.version() < PROBES_SINCE => PAST_LAST_BUCKET.encode(writer),
             Request::Probe(part) => {
                 writer.u8(29);
-                encode_part(writer, part, true);
+                encode_part(writer, part);
             }
             Request::Load => writer.u8(30),
             Request::CacheLookup { bucket, names } => cache::encode_names(writer, 24, *bucket, names),
@@ -254,8 +220,8 @@ impl Wire for Request {
                 first: cursor.u32()?,
                 count: cursor.u32()?,
             },
-            tag @ (3 | 21) => Request::Stage(decode_part(cursor, tag == 21)?),
-            29 => Request::Probe(decode_part(cursor, true)?),
+            21 => Request::Stage(decode_part(cursor)?),
+            29 => Request::Probe(decode_part(cursor)?),
             30 => Request::Load,
             4 => Request::Unstage {
                 write_id: Wire::decode(cursor)?,

@@ -3,9 +3,6 @@
 use super::{Cursor, DecodeError, Wire, Writer};
 use openlake_drive::{Slice, SliceBytes, Want};
 
-/// The protocol version that added slices. An older node is asked for the whole block.
-pub const SLICES_SINCE: u8 = 7;
-
 wire_struct!(Slice { block, offset, length }, min_bytes = 12);
 
 impl Wire for Want {
@@ -19,10 +16,6 @@ impl Wire for Want {
                 writer.u32(count);
             }
             Want::Base => writer.u8(2),
-            Want::Slice(slice) | Want::GuessedSlice(slice) if writer.version() < SLICES_SINCE => {
-                let (first, count) = (slice.block, u32::from(slice.length > 0));
-                Want::Blocks { first, count }.encode(writer);
-            }
             Want::Slice(slice) => {
                 writer.u8(3);
                 slice.encode(writer);

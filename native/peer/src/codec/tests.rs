@@ -2,7 +2,6 @@
 
 mod cache;
 mod direct;
-mod first_version;
 mod golden;
 mod handoff;
 mod healing;

@@ -25,7 +25,7 @@ impl<'a> Writer<'a> {
     pub fn speaking(self, version: u8) -> Writer<'a> {
         Writer { version, ..self }
     }
-    /// The protocol version to encode for.
+    /// The protocol version to encode for. A message whose form differs between the supported versions chooses by it.
     pub fn version(&self) -> u8 {
         self.version
     }
@@ -77,17 +77,11 @@ impl<'a> Writer<'a> {
 
     /// A length and the bytes; from [`BULK_MIN_BYTES`] on they travel in the bulk.
     pub fn bulk(&mut self, bytes: &Bytes) {
-        self.joined_bulk(std::iter::once(bytes));
-    }
-
-    /// The same of the concatenation of `pieces`.
-    pub fn joined_bulk<'p>(&mut self, pieces: impl Iterator<Item = &'p Bytes> + Clone) {
-        let length: usize = pieces.clone().map(Bytes::len).sum();
-        self.u32(length as u32);
-        if length < BULK_MIN_BYTES {
-            pieces.for_each(|piece| self.raw(piece));
+        self.u32(bytes.len() as u32);
+        if bytes.len() < BULK_MIN_BYTES {
+            self.raw(bytes);
         } else {
-            self.bulk.extend(pieces.cloned());
+            self.bulk.push(bytes.clone());
         }
     }
 }

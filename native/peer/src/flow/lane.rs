@@ -3,8 +3,7 @@
 //! Requests with bulk queue here, before the link's own limit, until enough earlier requests to the slot have finished or were canceled.
 
 use crate::SlotId;
-use crate::codec::SLICES_SINCE;
-use crate::codec::frame::{MAX_BULK_BYTES, SEALED_REGIONS_SINCE};
+use crate::codec::frame::MAX_BULK_BYTES;
 use foldhash::HashMap;
 use openlake_drive::{Request, SMALL_PAYLOAD_BYTES, Shard, Want};
 use openlake_io::Notify;
@@ -73,8 +72,8 @@ pub fn bulk_bytes(request: &Request) -> usize {
     }
 }
 
-/// Bytes of objects that an answer brings at most, if a peer with this protocol version can write them into a region.
-pub fn answer_bytes(request: &Request, version: u8) -> usize {
+/// Bytes of objects that an answer brings at most.
+pub fn answer_bytes(request: &Request) -> usize {
     match request {
         Request::Blocks { count, .. }
         | Request::Read {
@@ -84,15 +83,12 @@ pub fn answer_bytes(request: &Request, version: u8) -> usize {
         Request::Read {
             want: Want::Slice(slice) | Want::GuessedSlice(slice),
             ..
-        } if slice.length > 0 => match version >= SLICES_SINCE {
+        } if slice.length > 0 => {
             // A small object comes whole.
-            true => (slice.length as usize).max(SMALL_PAYLOAD_BYTES as usize).min(LARGEST_BLOCK_BYTES),
-            false => LARGEST_BLOCK_BYTES,
-        },
-        Request::Probe(part) => part.chunk.len(),
-        Request::ReadMany { names, .. } if version >= SEALED_REGIONS_SINCE => {
-            (names.len() * SMALL_PAYLOAD_BYTES as usize).min(MAX_BULK_BYTES)
+            (slice.length as usize).max(SMALL_PAYLOAD_BYTES as usize).min(LARGEST_BLOCK_BYTES)
         }
+        Request::Probe(part) => part.chunk.len(),
+        Request::ReadMany { names, .. } => (names.len() * SMALL_PAYLOAD_BYTES as usize).min(MAX_BULK_BYTES),
         _ => 0,
     }
 }

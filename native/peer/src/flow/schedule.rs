@@ -1,5 +1,5 @@
-//! Paces large request frames by grants from the receiver's port (see `port`). From protocol version 2, the sender reports what it has
-//! queued and the receiver grants it. This is independent of `credit`, which protects the receiver's memory.
+//! Paces large request frames by grants from the receiver's port (see `port`). The sender reports what it has queued, and the
+//! receiver grants it. This is independent of `credit`, which protects the receiver's memory.
 //!
 //! ```text
 //! queued   bytes u64     bulk of large frames (above 64 KiB) that were queued since the link began. Sent if that is more than was granted, and
@@ -10,9 +10,6 @@
 
 use crate::port::UNSCHEDULED_BYTES;
 use std::cell::Cell;
-
-/// The protocol version that added grants.
-pub const GRANTS_SINCE: u8 = 2;
 
 /// Bytes of bulk in large frames since the link began: those that were queued, or those that were granted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,12 +32,9 @@ pub struct Schedule {
 }
 
 impl Schedule {
-    /// For requests in this version of the protocol.
-    pub fn of_requests(version: u8) -> Schedule {
-        Schedule {
-            is_free: version < GRANTS_SINCE,
-            ..Schedule::default()
-        }
+    /// For requests, whose large frames need grants.
+    pub fn of_requests() -> Schedule {
+        Schedule::default()
     }
 
     /// For responses: the requester has already obtained a grant.
@@ -95,7 +89,7 @@ mod tests {
 
     #[test]
     fn a_sender_asks_when_it_has_more_than_was_granted_and_gives_back_what_it_does_not_need() {
-        let schedule = Schedule::of_requests(GRANTS_SINCE);
+        let schedule = Schedule::of_requests();
         assert!(!schedule.covers(64 << 10) && schedule.covers((64 << 10) + 1));
         assert_eq!(schedule.queue(100), Some(Total { bytes: 100 }));
         assert!(!schedule.allows());
@@ -111,9 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn older_links_and_answers_need_no_grants() {
-        for free in [Schedule::of_requests(1), Schedule::of_answers()] {
-            assert!(!free.covers(8 << 20));
-        }
+    fn answers_need_no_grants() {
+        assert!(!Schedule::of_answers().covers(8 << 20));
     }
 }

@@ -3,13 +3,10 @@
 //! ```text
 //! roster   own incarnation u32, confirmed incarnation u32, count u16, (node u32, incarnation u32) ...
 //! ```
-//! It follows `confirm` and `ready` from version 3 on, unless the sender knows of no replacement.
+//! It follows `confirm` and `ready`, unless the sender knows of no replacement.
 
 use crate::cluster::incarnations::{IncarnationMap, revision_of};
 use crate::codec::{Cursor, DecodeError, Wire, Writer};
-
-/// The first protocol version with rosters.
-pub const ROSTERS_SINCE: u8 = 3;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Roster {
@@ -21,31 +18,15 @@ pub struct Roster {
 }
 
 impl Roster {
-    /// The revision of a connection whose responder sent this roster. Older releases cannot learn, so they are never behind.
-    pub fn revision(&self, version: u8) -> u64 {
-        if version < ROSTERS_SINCE {
-            u64::MAX
-        } else {
-            revision_of(&self.known)
-        }
+    /// The revision of a connection whose responder sent this roster.
+    pub fn revision(&self) -> u64 {
+        revision_of(&self.known)
     }
 }
 
 /// A message of the handshake, and the roster behind it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WithRoster<T>(pub T, pub Roster);
-
-impl<T> WithRoster<T> {
-    /// Omits the roster for a peer that would reject it.
-    pub fn for_version(version: u8, message: T, roster: &Roster) -> WithRoster<T> {
-        let roster = if version < ROSTERS_SINCE {
-            Roster::default()
-        } else {
-            roster.clone()
-        };
-        WithRoster(message, roster)
-    }
-}
 
 impl<T: Wire> Wire for WithRoster<T> {
     const MIN_BYTES: usize = T::MIN_BYTES;
@@ -85,24 +66,23 @@ mod tests {
     use crate::handshake::message::Confirm;
     use bytes::Bytes;
 
-    fn encoded(version: u8, roster: &Roster) -> Vec<u8> {
+    fn encoded(roster: &Roster) -> Vec<u8> {
         let (mut head, mut bulk) = (Vec::new(), Vec::new());
-        WithRoster::for_version(version, Confirm { proof: [1; 32] }, roster).encode(&mut Writer::new(&mut head, &mut bulk));
+        WithRoster(Confirm { proof: [1; 32] }, roster.clone()).encode(&mut Writer::new(&mut head, &mut bulk));
         head
     }
 
     #[test]
-    fn a_roster_of_256_replaced_members_fits_and_older_releases_get_none() {
+    fn a_roster_of_256_replaced_members_fits_and_an_empty_one_is_omitted() {
         let roster = Roster {
             own: 2,
             confirmed: 1,
             known: (0..256).map(|node| (node, node + 1)).collect(),
         };
-        let head = encoded(ROSTERS_SINCE, &roster);
+        let head = encoded(&roster);
         assert!(head.len() <= MAX_HANDSHAKE_BYTES);
         let read: WithRoster<Confirm> = decode_all(&head, Bytes::new()).expect("a roster");
         assert_eq!(read.1, roster);
-        assert_eq!(encoded(ROSTERS_SINCE - 1, &roster), [1; 32]);
-        assert_eq!(encoded(ROSTERS_SINCE, &Roster::default()), [1; 32]);
+        assert_eq!(encoded(&Roster::default()), [1; 32]);
     }
 }

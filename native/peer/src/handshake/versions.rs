@@ -5,6 +5,9 @@
 
 use std::fmt;
 
+/// The release from which a rolling upgrade starts: the first that supports the oldest version of [`Versions::SPOKEN`].
+const OLDEST_RELEASE: &str = "0.6.0";
+
 /// The inclusive range of versions that a node supports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Versions {
@@ -14,7 +17,7 @@ pub struct Versions {
 
 impl Versions {
     /// The versions that this build supports.
-    pub const SPOKEN: Versions = Versions { oldest: 1, newest: 7 };
+    pub const SPOKEN: Versions = Versions { oldest: 7, newest: 7 };
 
     /// The newest version that both nodes support, if any.
     pub fn agree(self, other: Versions) -> Option<u8> {
@@ -46,10 +49,32 @@ pub fn advice(one: NodeVersions, other: NodeVersions) -> String {
     } else {
         (other, one)
     };
+    let remedy = if ahead.versions.oldest == Versions::SPOKEN.oldest {
+        upgrade_remedy(behind.node, ahead.node)
+    } else {
+        format!(
+            "upgrade node {} to a release that supports version {}, through the releases in between",
+            behind.node, ahead.versions.oldest
+        )
+    };
     format!(
-        "no protocol version in common: node {} supports {}, node {} supports {}; upgrade node {} to a release that supports version {}, \
-         through the releases in between",
-        one.node, one.versions, other.node, other.versions, behind.node, ahead.versions.oldest
+        "no protocol version in common: node {} supports {}, node {} supports {}; {remedy}",
+        one.node, one.versions, other.node, other.versions
+    )
+}
+
+/// Rewrites the reason with which `peer` has refused node `own`, if the peer is too old. It cannot know which release it needs.
+pub fn with_current_advice(reason: String, peer: u32, own: u32) -> String {
+    match reason.split_once(&format!("upgrade node {peer} to a release that ")) {
+        Some((finding, _)) => format!("{finding}{}", upgrade_remedy(peer, own)),
+        None => reason,
+    }
+}
+
+fn upgrade_remedy(behind: u32, ahead: u32) -> String {
+    format!(
+        "node {behind} is too old: upgrade the cluster to {OLDEST_RELEASE} first, or stop all nodes and start them with the release of \
+         node {ahead}"
     )
 }
 
@@ -73,6 +98,17 @@ mod tests {
             assert_eq!(one.agree(other), agreed, "{one} and {other}");
             assert_eq!(other.agree(one), agreed, "{other} and {one}");
         }
+    }
+
+    #[test]
+    fn the_refusal_of_a_peer_that_is_too_old_gets_the_current_advice() {
+        let finding = "node 4 refuses node 7: no protocol version in common: node 4 supports 1 to 6, node 7 supports 7; ";
+        let reason = format!("{finding}upgrade node 4 to a release that supports version 7, through the releases in between");
+        assert_eq!(
+            with_current_advice(reason.clone(), 4, 7),
+            format!("{finding}{}", upgrade_remedy(4, 7))
+        );
+        assert_eq!(with_current_advice(reason.clone(), 7, 4), reason, "this node is the older one");
     }
 
     #[test]

@@ -204,7 +204,7 @@ impl PeerConnection {
             outgoing: Outgoing::new(
                 peer.version,
                 Allowance::bounded(peer.credit),
-                Schedule::of_requests(peer.version),
+                Schedule::of_requests(),
                 self.change.clone(),
             ),
             is_sending: Cell::new(true),

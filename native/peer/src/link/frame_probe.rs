@@ -2,7 +2,6 @@
 //! drops the rest.
 //!
 //! The probe is a burst of pings in one send. The peer responds to those of one receive in one send too, and a pong is longer than a ping.
-//! So it needs nothing that a node of an earlier release lacks.
 
 use super::{Line, PeerConnection};
 use crate::NodeRequest;

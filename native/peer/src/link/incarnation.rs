@@ -1,7 +1,6 @@
 //! Keeps a link away from a replaced machine, and renews it when it has news of a replacement for its peer.
 
 use super::{Line, PeerConnection};
-use crate::handshake::ROSTERS_SINCE;
 use openlake_io::Instant;
 
 impl PeerConnection {
@@ -9,9 +8,7 @@ impl PeerConnection {
     pub(super) fn predates_replacement(&self, line: &Line) -> bool {
         let incarnations = self.shared.incarnations();
         let revision = incarnations.revision();
-        revision > 0
-            && self.version() >= ROSTERS_SINCE
-            && (line.revision < revision || line.confirmed < incarnations.confirmation(self.node))
+        revision > 0 && (line.revision < revision || line.confirmed < incarnations.confirmation(self.node))
     }
 
     /// Closes the connection if its machine was replaced. Requests that wait end as `Lost`.

@@ -39,7 +39,7 @@ impl Unused {
         let (sender, receiver) = oneshot::channel();
         let (runtime, memory) = (self.shared.runtime.clone(), memory.clone());
         runtime.spawn(async move {
-            let cipher = self.line.stream.cipher(self.line.outgoing.version());
+            let cipher = self.line.stream.cipher();
             let written = memory.write(&self.shared.runtime, &region, &bulk, cipher).await;
             self.id.take_if(|_| written.place == BulkPlace::HereAfterAll);
             let _ = sender.send((written, self));
@@ -59,15 +59,13 @@ impl Drop for Unused {
 }
 
 impl PeerConnection {
-    /// The RDMA settings if this much bulk is to use RDMA on this connection, or else why not.
-    pub(super) fn memory_for(&self, line: &Line, bulk_bytes: usize) -> Result<&RemoteMemory, DataPath> {
+    /// The RDMA settings if this much bulk is to use RDMA, or else why not.
+    pub(super) fn memory_for(&self, bulk_bytes: usize) -> Result<&RemoteMemory, DataPath> {
         let memory = self.shared.remote_memory.as_ref();
         if bulk_bytes < memory.map_or(MIN_REGION_BYTES, |memory| memory.least_bytes) {
             return Err(DataPath::SmallMessage);
         }
-        let memory = memory.ok_or(DataPath::NoDevice)?;
-        let is_allowed = memory.is_allowed(line.outgoing.version(), line.tls_id.is_some());
-        is_allowed.then_some(memory).ok_or(DataPath::OlderPeer)
+        memory.ok_or(DataPath::NoDevice)
     }
 
     pub(super) fn rdma_counts(&self) -> RdmaCounts {
@@ -83,7 +81,7 @@ impl PeerConnection {
 
     /// Exposes a memory region for the response to request `id`, which has at most `bytes` of bulk and is due at `end`.
     pub(super) fn expose(&self, line: &Line, id: u64, bytes: usize, end: Instant) {
-        let Ok(memory) = self.memory_for(line, bytes) else { return };
+        let Ok(memory) = self.memory_for(bytes) else { return };
         let now = self.shared.runtime.now();
         let region = self.take_region(line, memory, bytes, now);
         if let Ok(region) = &region {
@@ -112,7 +110,7 @@ impl PeerConnection {
             return;
         }
         let fail = |reason| self.answers_by_region.failed(self.shared.runtime.now(), reason);
-        let path = match (header.place, self.memory_for(line, header.bulk_bytes), arrival) {
+        let path = match (header.place, self.memory_for(header.bulk_bytes), arrival) {
             (BulkPlace::Region, ..) => {
                 self.answers_by_region.count(header.bulk_bytes);
                 self.answers_by_region.succeeded();
@@ -138,7 +136,7 @@ impl PeerConnection {
         self.shared.paths.add(path, header.bulk_bytes as u64);
     }
 
-    /// A response looks the same whether its sender could not connect or has no RDMA. Only one with RDMA exposes a region, in any version.
+    /// A response looks the same whether its sender could not connect or has no RDMA. Only one with RDMA exposes a region.
     async fn blame_if_peer_has_rdma(self: Rc<Self>, line: Rc<Line>, path: RegionPath) {
         let wanted = NodeRequest::Region {
             bytes: MIN_REGION_BYTES as u32,
@@ -235,7 +233,7 @@ impl PeerConnection {
 
 impl Line {
     fn rdma_path(&self) -> DataPath {
-        match self.stream.cipher(self.outgoing.version()) {
+        match self.stream.cipher() {
             Some(_) => DataPath::EncryptedRdma,
             None => DataPath::Rdma,
         }

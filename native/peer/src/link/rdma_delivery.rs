@@ -2,7 +2,7 @@
 
 use super::{Line, PeerConnection};
 use crate::codec::RequestEnvelope;
-use crate::codec::frame::{FrameKind, PLACEMENTS_SINCE, VISIBLE_WRITES_SINCE};
+use crate::codec::frame::FrameKind;
 use crate::link::pending::AnyAnswer;
 use crate::rdma::client_region::ClientRegion;
 use crate::rdma::delivery::{DeliveredBlock, Holders, LeaseGrant, Placement};
@@ -37,11 +37,7 @@ impl PeerConnection {
         let end = runtime.now().after(holders.wait(runtime.now())?);
         let line = self.line_with_room(end, false).await.ok()?;
         let id = line.pending.next_id();
-        match line.outgoing.version() {
-            PLACEMENTS_SINCE.. => line.outgoing.push(FrameKind::Placement, id, placement).ok()?,
-            VISIBLE_WRITES_SINCE.. => line.outgoing.push(FrameKind::Destination, id, &placement.to_destination()?).ok()?,
-            _ => return None,
-        };
+        line.outgoing.push(FrameKind::Placement, id, placement).ok()?;
         let bytes = line.outgoing.push(FrameKind::Request, id, message).ok()?;
         let mut ticket = line.pending.enter(id, bytes, runtime.now(), false);
         let has_ended = false;

@@ -1,8 +1,8 @@
 //! Calls slots and nodes. A local slot is called directly and a remote one over its link, with the same admission rules.
 
 use super::{Mesh, Newest};
+use crate::codec::RequestEnvelope;
 use crate::codec::frame::FrameKind;
-use crate::codec::{CACHES_SINCE, RequestEnvelope};
 use crate::link::pending::AnyAnswer;
 use crate::link::{Asking, PeerConnection};
 use crate::local::{self, Reply};
@@ -45,17 +45,6 @@ impl Mesh {
             Request::Read { .. } | Request::ReadMany { .. } | Request::Blocks { .. } | Request::Scan { .. } | Request::List { .. }
         );
         let link = self.link(node)?;
-        if fence.is_some_and(|fence| fence.signer.is_some()) && link.version() == 1 {
-            return Err(CallError::Unreachable(format!(
-                "node {node} runs a release that does not support IAM users"
-            )));
-        }
-        let is_for_cache = route.cache.is_some() || matches!(request, Request::CacheLookup { .. } | Request::CacheUsage { .. });
-        if is_for_cache && (1..CACHES_SINCE).contains(&link.version()) {
-            return Err(CallError::Unreachable(format!(
-                "node {node} runs a release that does not support cache buckets"
-            )));
-        }
         match link.ask_slot(slot, &(envelope, request), timed, deadline).await? {
             AnyAnswer::Slot(answer, generation) => self.of_newest(slot, generation, answer),
             _ => Err(CallError::Unreachable(format!("node {node} sent a response of the wrong type"))),

@@ -1,7 +1,6 @@
 //! Fences replaced machines on one core (protocol.md, "Replaced machines").
 
 use super::Mesh;
-use crate::handshake::ROSTERS_SINCE;
 use crate::link::PeerConnection;
 use crate::{PeerEvent, SetLayout};
 use openlake_io::Instant;
@@ -37,10 +36,6 @@ impl Mesh {
         if confirmed < write_quorum.min(others.len()) {
             awaited.extend(others);
         }
-        // A coordinator of an older release learns of a replacement only from its configuration.
-        let links = self.links.borrow();
-        let older = links.iter().filter(|(_, link)| link.is_up() && link.version() < ROSTERS_SINCE);
-        awaited.extend(older.map(|(node, _)| *node));
         awaited.retain(|node| !incarnations.is_confirmed_by(*node));
         if awaited.is_empty() {
             return Ok(());

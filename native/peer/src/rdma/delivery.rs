@@ -1,11 +1,10 @@
 //! Direct delivery: the node that stores blocks writes them into a client's memory, on behalf of the coordinator.
 //!
 //! ```text
-//! placement      region, list place (one for each block)                                                (version 6)
+//! placement      region, list place (one for each block)
 //! place          offset u64 (in the region), option (first u32, length u32: only these bytes of the block)
-//! destination    region, first u64 (where the first block begins), stride u64 (to the next one)         (before version 6)
-//! lease request  blocks u32 (not written yet), block bytes u32 (of the longest)                         (version 3)
-//! lease          blocks u32 (0: cancel), duration u64 (microseconds since the lease request was sent)   (version 3)
+//! lease request  blocks u32 (not written yet), block bytes u32 (of the longest)
+//! lease          blocks u32 (0: cancel), duration u64 (microseconds since the lease request was sent)
 //! delivered      block: length u32, checksum u64
 //! ```
 
@@ -76,26 +75,6 @@ pub struct Placement {
     pub blocks: Vec<BlockPlace>,
 }
 
-impl Placement {
-    /// The same for an older holder, if the blocks are whole and evenly spaced.
-    pub fn to_destination(&self) -> Option<Destination> {
-        let first = self.blocks.first()?.offset;
-        let stride = self.blocks.get(1).map_or(0, |second| second.offset.saturating_sub(first));
-        let region = self.region.clone();
-        (self.blocks == BlockPlace::strided(first, stride, self.blocks.len())).then_some(Destination { region, first, stride })
-    }
-}
-
-/// A placement before version 6.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Destination {
-    pub region: RemoteRegion,
-    /// The offset of the first block.
-    pub first: u64,
-    /// From the beginning of a block to that of the next one.
-    pub stride: u64,
-}
-
 /// A block, or the part of it that was written to its place.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DeliveredBlock {
@@ -114,7 +93,7 @@ pub struct LeaseRequest {
 /// Allows a holder to write its next blocks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LeaseGrant {
-    /// How many may be in flight at a time. Before version 6, also how many may be written under this lease.
+    /// How many may be in flight at a time.
     pub blocks: u32,
     /// Counts from the time at which the holder sent its request, on the holder's monotonic clock.
     pub duration_us: u64,
@@ -131,8 +110,6 @@ pub type Delivered = Option<Vec<DeliveredBlock>>;
 wire_struct!(BlockPlace { offset, part }, min_bytes = 9);
 
 wire_struct!(Placement { region, blocks }, min_bytes = RemoteRegion::MIN_BYTES + 4);
-
-wire_struct!(Destination { region, first, stride }, min_bytes = RemoteRegion::MIN_BYTES + 16);
 
 wire_struct!(DeliveredBlock { length, checksum }, min_bytes = 12);
 

@@ -2,7 +2,7 @@
 //!
 //! If the RDMA transfer fails, the bulk falls back to the connection.
 
-use crate::codec::frame::{BulkPlace, SEALED_REGIONS_SINCE, VISIBLE_WRITES_SINCE};
+use crate::codec::frame::BulkPlace;
 use crate::data_path::DataPath;
 use crate::rdma::budget::Budget;
 use bytes::Bytes;
@@ -40,8 +40,6 @@ pub struct RemoteMemory {
     pub(crate) requests: Rc<Budget>,
     /// [`MIN_REGION_BYTES`], except in tests.
     pub least_bytes: usize,
-    /// Allows RDMA beside a connection with TLS even if the peer is too old to encrypt it.
-    pub allows_plaintext: bool,
 }
 
 /// The outcome of writing a bulk, which its frame declares.
@@ -60,14 +58,7 @@ impl RemoteMemory {
             pool_bytes,
             requests: Budget::new(runtime, pool_bytes / 4),
             least_bytes: MIN_REGION_BYTES,
-            allows_plaintext: false,
         }
-    }
-
-    /// Whether RDMA may be used beside a connection with this protocol version.
-    pub(crate) fn is_allowed(&self, version: u8, has_tls: bool) -> bool {
-        let needs_seals = has_tls && !self.allows_plaintext;
-        version >= if needs_seals { SEALED_REGIONS_SINCE } else { VISIBLE_WRITES_SINCE }
     }
 
     /// Writes the parts of a bulk consecutively into a region, encrypted if there is a cipher.

@@ -50,7 +50,7 @@ impl Session {
         ) {
             return false;
         }
-        let Some(memory) = self.remote_memory().cloned() else {
+        let Some(memory) = shared.remote_memory.clone() else {
             return false;
         };
         match self.outgoing.prepare(FrameKind::Answer, message) {
@@ -65,7 +65,7 @@ impl Session {
 
     async fn deliver(self: Rc<Self>, shared: Rc<CoreState>, memory: RemoteMemory, region: RemoteRegion, id: u64, frame: Prepared) {
         let _held = self.outgoing.hold(frame.bytes());
-        let cipher = self.stream.cipher(self.peer.version);
+        let cipher = self.stream.cipher();
         let written = memory.write(&shared.runtime, &region, &frame.bulk, cipher).await;
         self.outgoing.send(frame, id, written);
     }

@@ -6,7 +6,6 @@ use super::granting::{MAX_BYTES, PIECE_BYTES};
 use super::session::Session;
 use crate::Urgency;
 use crate::codec::frame::FrameKind;
-use crate::flow::schedule::GRANTS_SINCE;
 use crate::port::{Grant, UNSCHEDULED_BYTES};
 use openlake_drive::mutation::{Mutation, is_on};
 use std::rc::Rc;
@@ -17,7 +16,7 @@ const LOW_BYTES: u64 = 512 << 10;
 impl Session {
     /// Records the arrival of a frame's bulk.
     pub(super) fn take_bulk(&self, bulk_bytes: usize) {
-        if self.peer.version < GRANTS_SINCE || bulk_bytes as u64 <= UNSCHEDULED_BYTES {
+        if bulk_bytes as u64 <= UNSCHEDULED_BYTES {
             return;
         }
         self.granting.arrive(bulk_bytes as u64);

@@ -5,7 +5,7 @@ use crate::codec::DecodeError;
 use crate::codec::frame::{FrameKind, Header};
 use crate::data_path::DataPath;
 use crate::rdma::budget::{Consumer, Permit};
-use crate::rdma::remote_memory::{EXPOSE_TIMEOUT, RemoteMemory};
+use crate::rdma::remote_memory::EXPOSE_TIMEOUT;
 use crate::{NodeAnswer, SlotId, Urgency};
 use openlake_fabric::{RegionPool, RemoteRegion};
 use std::rc::Rc;
@@ -18,12 +18,6 @@ const MAX_OFFERED: usize = 1024;
 const ABANDONED: Duration = Duration::from_secs(10);
 
 impl Session {
-    /// The RDMA settings, if RDMA is allowed for this session.
-    pub(super) fn remote_memory(&self) -> Option<&RemoteMemory> {
-        let memory = self.shared.remote_memory.as_ref();
-        memory.filter(|memory| memory.is_allowed(self.peer.version, self.stream.channel().is_some()))
-    }
-
     /// Records the destination of the response to request `id`, which follows.
     pub(super) fn take_offer(&self, id: u64, offer: Result<Offered, DecodeError>) -> Result<(), String> {
         let offer = offer.map_err(|error| format!("cannot decode the memory region from node {}: {error}", self.peer.node))?;
@@ -63,7 +57,7 @@ impl Session {
     }
 
     async fn find_region(&self, id: u64, bytes: u32, slot: Option<SlotId>) -> Option<RemoteRegion> {
-        let (memory, shared) = (self.remote_memory()?, &self.shared);
+        let (memory, shared) = (self.shared.remote_memory.as_ref()?, &self.shared);
         let (asked, size) = (shared.runtime.now(), RegionPool::size_for(bytes as usize));
         let consumer = slot.map_or(Consumer::Peer(self.peer.node), Consumer::Drive);
         // The peer must hear of a refusal before it takes the silence for a failure.

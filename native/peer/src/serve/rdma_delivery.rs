@@ -2,8 +2,8 @@
 //!
 //! Each message to the coordinator also states that no write is in flight, which releases the previous lease.
 
-use super::session::{Asker, Offered, Running, Session};
-use crate::codec::frame::{FrameKind, LEASES_SINCE, PLACEMENTS_SINCE};
+use super::session::{Asker, Running, Session};
+use crate::codec::frame::FrameKind;
 use crate::codec::{AnswerEnvelope, RequestEnvelope};
 use crate::flow::lane::answer_bytes;
 use crate::local::Reply;
@@ -27,16 +27,8 @@ use std::time::Duration;
 type Write = (u64, Bytes);
 
 impl Session {
-    /// Delivers the blocks of a request, and reports the result. An older coordinator issues no leases, so its deliveries are declined.
-    pub(super) fn start_delivery(self: &Rc<Self>, id: u64, offered: Offered, message: (RequestEnvelope, Request), running: Running) {
-        let placement = match (offered, &message.1) {
-            (Offered::Placement(placement), _) => placement,
-            (Offered::Destination(to), Request::Blocks { count, .. }) if self.peer.version >= LEASES_SINCE => Placement {
-                blocks: BlockPlace::strided(to.first, to.stride, (*count).min(u16::MAX.into()) as usize),
-                region: to.region,
-            },
-            _ => return self.report(id, 0, None),
-        };
+    /// Delivers the blocks of a request, and reports the result.
+    pub(super) fn start_delivery(self: &Rc<Self>, id: u64, placement: Placement, message: (RequestEnvelope, Request), running: Running) {
         let (cancel, canceled) = oneshot::channel();
         self.deliveries.borrow_mut().insert(id, Some(cancel));
         let session = self.clone();
@@ -63,7 +55,7 @@ impl Session {
         let shared = &self.shared;
         let end = shared.runtime.now().after(Duration::from_millis(envelope.deadline_ms.into()));
         let region = shared.regions.as_ref()?.open(&placement.region).await.ok()?;
-        let bytes = answer_bytes(&request, self.peer.version) as u64;
+        let bytes = answer_bytes(&request) as u64;
         let consumers = vec![Consumer::Drive(envelope.slot), Consumer::Client(placement.region.endpoint.clone())];
         let permit = shared.deliveries.acquire(bytes, consumers, end).await?;
         let (sender, reply) = oneshot::channel();
@@ -112,16 +104,11 @@ impl Session {
         while !left.is_empty() {
             let blocks = left.len() as u32;
             let (window, expires) = self.request_lease(id, LeaseRequest { blocks, block_bytes }).await?;
-            let most = if self.peer.version >= PLACEMENTS_SINCE {
-                left.len()
-            } else {
-                window
-            };
             let (mut in_flight, mut started, mut has_failed) = (FuturesUnordered::new(), 0, false);
             loop {
                 while !has_failed
                     && in_flight.len() < window
-                    && let Some((offset, bytes)) = left.get(started).filter(|_| started < most)
+                    && let Some((offset, bytes)) = left.get(started)
                     && self.shared.runtime.now() < expires
                 {
                     in_flight.push(region.write(*offset, bytes.clone()));

@@ -7,7 +7,7 @@ use crate::flow::credit::Grants;
 use crate::handshake::Peer;
 use crate::local::Reply;
 use crate::rdma::budget::Permit;
-use crate::rdma::delivery::{Destination, LeaseGrant, Placement};
+use crate::rdma::delivery::{LeaseGrant, Placement};
 use crate::rdma::exposed_regions::ExposedRegions;
 use crate::transport::outgoing::Outgoing;
 use crate::transport::stream::Stream;
@@ -59,7 +59,6 @@ pub struct Asker {
 pub enum Offered {
     Region(RemoteRegion),
     Placement(Placement),
-    Destination(Destination),
 }
 
 /// Counts a request as in flight until it is dropped.

@@ -146,7 +146,7 @@ impl Incoming {
         };
         let mut received = Received { header, bulk, head };
         header.check(&bytes, self.head(&received), &received.bulk)?;
-        if header.place == BulkPlace::Region && self.stream.cipher(self.version).is_some() {
+        if header.place == BulkPlace::Region && self.stream.cipher().is_some() {
             received.head.end -= SEAL_BYTES;
         }
         Ok(Some(received))
@@ -155,7 +155,7 @@ impl Incoming {
     /// If the region was withdrawn, the request has timed out and its bulk is not needed.
     fn bulk_in_region(&self, header: &Header, head: &Range<usize>) -> Result<Bytes, FrameError> {
         let written = self.exposed.finish(header.request, header.bulk_bytes);
-        let Some(cipher) = self.stream.cipher(self.version) else {
+        let Some(cipher) = self.stream.cipher() else {
             return Ok(written.unwrap_or_default());
         };
         let seal = self.buffer.as_slice()[head.clone()].last_chunk().ok_or(FrameError::Damaged)?;

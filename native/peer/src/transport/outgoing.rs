@@ -329,7 +329,7 @@ mod tests {
 
     #[test]
     fn bulk_waits_for_credit_and_small_frames_do_not() {
-        let outgoing = Outgoing::new(1, Allowance::bounded(1), Schedule::of_requests(1), Rc::default());
+        let outgoing = Outgoing::new(1, Allowance::bounded(1), Schedule::of_answers(), Rc::default());
         for _ in 0..2 {
             outgoing.push(FrameKind::Answer, 1, &blocks(1, 1 << 20)).expect("it fits");
         }
@@ -345,7 +345,7 @@ mod tests {
 
     #[test]
     fn large_frames_wait_for_a_grant_and_others_overtake_them() {
-        let outgoing = Outgoing::new(2, Allowance::unbounded(), Schedule::of_requests(2), Rc::default());
+        let outgoing = Outgoing::new(2, Allowance::unbounded(), Schedule::of_requests(), Rc::default());
         for bytes in [100 << 10, 100 << 10, 10 << 10] {
             outgoing.push(FrameKind::Request, 1, &blocks(1, bytes)).expect("it fits");
         }

@@ -1,6 +1,5 @@
 //! A connection as a stream of plaintext bytes, with or without TLS.
 
-use crate::codec::frame::SEALED_REGIONS_SINCE;
 use crate::tls::{Channel, Secured, explain};
 use bytes::{Buf, Bytes};
 use openlake_io::{AlignedBuffer, Socket};
@@ -42,9 +41,9 @@ impl Stream {
         }
     }
 
-    /// What protects the bulk in regions, if it is encrypted with this protocol version.
-    pub fn cipher(&self, version: u8) -> Option<&RegionCipher> {
-        self.channel().filter(|_| version >= SEALED_REGIONS_SINCE).map(Channel::cipher)
+    /// What protects the bulk in regions, if the connection has TLS.
+    pub fn cipher(&self) -> Option<&RegionCipher> {
+        self.channel().map(Channel::cipher)
     }
 
     /// Appends at least one byte to `buffer`; 0 means that the peer closed. Dropping the future may lose bytes.

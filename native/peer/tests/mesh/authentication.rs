@@ -174,7 +174,7 @@ async fn versions_meet(runtime: &Runtime, one: Versions, two: Versions) -> Resul
 #[test]
 fn nodes_of_adjacent_releases_use_the_newest_common_version() {
     on_every_engine(|runtime| async move {
-        for (one, two) in [((1, 1), (1, 2)), ((1, 2), (2, 3)), ((3, 3), (1, 3))] {
+        for (one, two) in [((7, 7), (1, 7)), ((7, 7), (7, 8)), ((7, 8), (8, 9))] {
             let [one, two] = [one, two].map(|(oldest, newest)| Versions { oldest, newest });
             assert_eq!(versions_meet(&runtime, one, two).await, Ok(()), "{one} and {two}");
         }
@@ -193,6 +193,25 @@ fn nodes_without_a_common_version_are_rejected_with_upgrade_advice() {
             );
             assert!(reason.contains("upgrade node 1 to a release that supports version 2"), "{reason}");
         }
+    });
+}
+
+#[test]
+fn a_peer_that_is_too_old_is_named_in_the_status_and_the_log() {
+    on_every_engine(|runtime| async move {
+        let older = Identity {
+            versions: Versions { oldest: 1, newest: 6 },
+            ..Identity::node(2)
+        };
+        let nodes = [Identity::node(1), older].map(|identity| Node::start(&runtime, identity, loopback()));
+        join(&nodes);
+        let advice = "node 2 is too old: upgrade the cluster to 0.6.0 first, or stop all nodes and start them with the release of node 1";
+        for (node, peer) in [(&nodes[0], 2), (&nodes[1], 1)] {
+            until(&runtime, || node.peer(peer).reason.ends_with(advice)).await;
+            assert!(node.events.borrow().iter().any(|event| event.ends_with(advice)));
+            assert!(node.ask(peer as u8 - 1, read()).await.is_err());
+        }
+        stop(&nodes);
     });
 }
 

@@ -152,24 +152,3 @@ fn a_node_reloads_only_for_a_placement_epoch_that_it_has() {
         stop(&nodes);
     });
 }
-
-#[test]
-fn a_rebalanced_cluster_refuses_the_previous_release() {
-    on_every_engine(|runtime| async move {
-        let older = Identity {
-            versions: Versions { oldest: 1, newest: 2 },
-            ..Identity::node(2)
-        };
-        let nodes = [Identity::node(1), older].map(|identity| Node::start(&runtime, identity, loopback()));
-        let before = layout(&[nodes[0].address(), nodes[1].address()]);
-        nodes[0].join(&with_placement_epoch(&before));
-        nodes[1].join(&before);
-        let advice = "upgrade node 2 to a release that supports version 3";
-        until(&runtime, || {
-            [nodes[0].peer(2), nodes[1].peer(1)].iter().all(|peer| peer.reason.contains(advice))
-        })
-        .await;
-        assert!(nodes[1].ask(0, read()).await.is_err());
-        stop(&nodes);
-    });
-}

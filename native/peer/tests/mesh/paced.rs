@@ -1,11 +1,11 @@
-//! Large messages are paced by grants, and nodes of different versions use the older protocol.
+//! Large messages are paced by grants.
 
-use crate::cluster::{Identity, Node, join, key, loopback, on_every_engine, slot, stage, stop, until};
+use crate::cluster::{Node, cluster, key, on_every_engine, slot, stage, stop};
 use bytes::Bytes;
 use futures_util::future::join_all;
 use openlake_drive::{Answer, Request, WriteId};
 use openlake_io::{EngineKind, Runtime};
-use openlake_peer::{Port, SharedPort, Urgency, Versions};
+use openlake_peer::{Port, SharedPort, Urgency};
 
 const LARGE: usize = 300 << 10;
 
@@ -41,20 +41,9 @@ async fn exchange(runtime: &Runtime, node: &Node, index: u8) {
 }
 
 #[test]
-fn nodes_of_the_first_version_and_later_ones_exchange_large_messages() {
+fn nodes_exchange_large_messages() {
     on_every_engine(|runtime| async move {
-        let first = Versions { oldest: 1, newest: 1 };
-        let identity = |id, versions| Identity {
-            versions,
-            ..Identity::node(id)
-        };
-        let nodes = [identity(1, first), identity(2, Versions::SPOKEN), identity(3, Versions::SPOKEN)];
-        let nodes = nodes.map(|identity| Node::start(&runtime, identity, loopback()));
-        join(&nodes);
-        until(&runtime, || {
-            (1..=3).all(|id| (1..=3).all(|other| id == other || nodes[id - 1].is_linked(other as u32)))
-        })
-        .await;
+        let nodes = cluster(&runtime, 3).await;
         for (node, index) in [(0, 1), (1, 0), (1, 2)] {
             exchange(&runtime, &nodes[node], index).await;
         }

@@ -8,7 +8,7 @@ use futures_util::future::join_all;
 use openlake_drive::{Answer, Ballot, Request, ShardBytes, StagePart, WriteId};
 use openlake_fabric::{LocalRegion, LocalRegions, Regions, SimMemory, SimTransferFaults};
 use openlake_io::{Instant, Runtime};
-use openlake_peer::{BlockPlace, ClientCredit, ClientRegion, Delivered, Holders, RemoteMemory, Versions};
+use openlake_peer::{BlockPlace, ClientCredit, ClientRegion, Delivered, Holders, RemoteMemory};
 use std::time::Duration;
 
 const COUNT: u32 = 6;
@@ -191,32 +191,21 @@ fn a_drive_that_is_slow_delivers_nothing() {
     assert!(world.world.now().since(began) < SECOND);
 }
 
-/// A node that supports the protocol versions up to `newest`.
-pub fn up_to(newest: u8, memory: RemoteMemory) -> Identity {
+pub fn with_memory(memory: RemoteMemory) -> Identity {
     Identity {
-        versions: Versions {
-            newest,
-            ..Versions::SPOKEN
-        },
         remote_memory: Some(memory),
         ..Identity::node(0)
     }
 }
 
-/// Replaces a node by one with the versions, the memory and the certificates of an identity.
+/// Replaces a node by one with the memory and the certificates of an identity.
 pub fn restart_with(world: &mut World, id: u32, identity: impl FnOnce(&Runtime) -> Identity) {
     let address = world.layout.nodes[id as usize - 1].address;
     world.world.stop_node(id);
     let runtime = world.world.start_node(id, address.ip());
-    let Identity {
-        versions,
-        remote_memory,
-        tls,
-        ..
-    } = identity(&runtime);
+    let Identity { remote_memory, tls, .. } = identity(&runtime);
     let identity = Identity {
         boot: 2,
-        versions,
         remote_memory,
         tls,
         ..Identity::node(id)
@@ -226,17 +215,4 @@ pub fn restart_with(world: &mut World, id: u32, identity: impl FnOnce(&Runtime) 
     (world.runtimes[id as usize - 1], world.nodes[id as usize - 1]) = (runtime, node);
     world.world.run_for(5 * SECOND);
     world.until(|world| world.nodes[0].is_linked(2));
-}
-
-#[test]
-fn a_delivery_needs_a_coordinator_with_leases_and_a_holder_that_confirms_its_writes() {
-    for (old, newest) in [(0, 2), (0, 5), (1, 2), (1, 3), (1, 4), (1, 5)] {
-        let memory = SimMemory::default();
-        let mut world = World::with_memory(1, 2, None, &memory);
-        restart_with(&mut world, old + 1, |runtime| up_to(newest, remote_memory(&memory, runtime)));
-        let client = memory.of_node(&world.runtimes[0]);
-        let region = LocalRegions::open(&*client, BLOCK_BYTES).expect("simulated memory");
-        let delivered = deliver(&world, &memory, &*region, blocks(), strided(0, 0));
-        assert_eq!((delivered.is_some(), memory.counts().transfers > 0), (newest >= 4, newest >= 4));
-    }
 }

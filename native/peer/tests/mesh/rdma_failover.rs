@@ -1,19 +1,17 @@
 //! Node 1 has three NICs, and its peers can connect to only some of them.
 
 use crate::cluster::{Identity, SECOND, slot, stage};
-use crate::rdma::{blocks, restart_with, up_to};
+use crate::rdma::{blocks, restart_with, with_memory};
 use crate::simulated::World;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::ready;
 use openlake_fabric::{FabricError, Failover, LocalRegion, LocalRegions, Opening, Regions, RemoteRegion, SimMemory, SimRegions};
-use openlake_peer::{RemoteMemory, Versions};
+use openlake_peer::RemoteMemory;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::{Rc, Weak};
 
-/// The protocol version of 0.5.0.
-const RELEASED: u8 = 6;
 const POOL_BYTES: u64 = 16 << 20;
 
 #[derive(Default)]
@@ -84,7 +82,7 @@ struct Rails {
 
 impl Rails {
     /// `peers`: the NICs that nodes 2 and up reach. `None`: that node has no RDMA.
-    fn new(version: u8, peers: &[Option<&'static [usize]>]) -> Rails {
+    fn new(peers: &[Option<&'static [usize]>]) -> Rails {
         let (memory, nics) = (SimMemory::default(), Rc::<Nics>::default());
         let mut world = World::with_memory(1, 1 + peers.len() as u32, None, &memory);
         for (id, reaches) in (2..).zip(peers) {
@@ -93,7 +91,7 @@ impl Rails {
                 let (own, nics) = (memory.of_node(runtime), nics.clone());
                 let memory = own.clone();
                 let writer = Rc::new(Writer { reaches, nics, memory });
-                up_to(version, RemoteMemory::new(runtime, writer, own, POOL_BYTES))
+                with_memory(RemoteMemory::new(runtime, writer, own, POOL_BYTES))
             });
         }
         restart_with(&mut world, 1, |runtime| {
@@ -105,7 +103,7 @@ impl Rails {
                 endpoint.nics.endpoints.borrow_mut().push((nic, Rc::downgrade(&endpoint)));
                 ready(Some(endpoint as Rc<dyn LocalRegions>)).boxed_local()
             });
-            up_to(Versions::SPOKEN.newest, RemoteMemory::new(runtime, others, own, POOL_BYTES))
+            with_memory(RemoteMemory::new(runtime, others, own, POOL_BYTES))
         });
         Rails { world, memory, nics }
     }
@@ -145,27 +143,25 @@ fn upload_from_second(world: &World) {
 #[test]
 fn a_core_leaves_a_nic_to_which_its_peer_cannot_connect() {
     let transfers: [fn(&World); 2] = [|world| read_from(world, 2), upload_from_second];
-    for version in [RELEASED, Versions::SPOKEN.newest] {
-        for transfer in transfers {
-            let rails = Rails::new(version, &[Some(&[1, 2])]);
-            assert!(rails.ends_by_rdma(transfer));
-            assert_eq!(rails.endpoints(), [(0, false), (1, true)]);
-            let on_first = rails.nics.regions.borrow().values().filter(|nic| **nic == 0).count();
-            assert_eq!(on_first, 1, "a region that nobody wrote to is used again");
-        }
+    for transfer in transfers {
+        let rails = Rails::new(&[Some(&[1, 2])]);
+        assert!(rails.ends_by_rdma(transfer));
+        assert_eq!(rails.endpoints(), [(0, false), (1, true)]);
+        let on_first = rails.nics.regions.borrow().values().filter(|nic| **nic == 0).count();
+        assert_eq!(on_first, 1, "a region that nobody wrote to is used again");
     }
 }
 
 #[test]
 fn a_peer_without_rdma_causes_no_failover() {
-    let rails = Rails::new(RELEASED, &[None]);
+    let rails = Rails::new(&[None]);
     assert!(!rails.ends_by_rdma(|world| read_from(world, 2)));
     assert_eq!(rails.endpoints(), [(0, true)]);
 }
 
 #[test]
 fn a_peer_that_reaches_only_another_nic_gets_that_one_and_the_others_keep_theirs() {
-    let rails = Rails::new(RELEASED, &[Some(&[0, 1, 2]), Some(&[1])]);
+    let rails = Rails::new(&[Some(&[0, 1, 2]), Some(&[1])]);
     assert!(rails.ends_by_rdma(|world| read_from(world, 2)));
     assert!(rails.ends_by_rdma(|world| read_from(world, 3)));
     assert_eq!(rails.endpoints(), [(0, true), (1, true)]);
@@ -173,7 +169,7 @@ fn a_peer_that_reaches_only_another_nic_gets_that_one_and_the_others_keep_theirs
 
 #[test]
 fn a_peer_that_reaches_no_nic_takes_none_from_the_others() {
-    let rails = Rails::new(RELEASED, &[Some(&[0, 1, 2]), Some(&[])]);
+    let rails = Rails::new(&[Some(&[0, 1, 2]), Some(&[])]);
     for _ in 0..3 {
         assert!(rails.ends_by_rdma(|world| [2, 3].into_iter().for_each(|id| read_from(world, id))));
     }

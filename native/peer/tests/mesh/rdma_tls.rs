@@ -2,12 +2,12 @@
 
 use crate::ca::{Ca, ready};
 use crate::cluster::{Identity, SECOND, stage};
-use crate::rdma::{blocks, exchange, paths, restart_with, up_to};
+use crate::rdma::{blocks, exchange, paths, restart_with, with_memory};
 use crate::simulated::World;
 use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
 use openlake_fabric::{FabricError, Opening, Region, Regions, RemoteRegion, SimMemory};
-use openlake_peer::{CallError, RemoteMemory, Versions};
+use openlake_peer::{CallError, RemoteMemory};
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
@@ -52,24 +52,23 @@ impl Region for Tapped<dyn Region> {
     }
 }
 
-/// Two nodes with TLS, of which the second supports the protocol versions up to `newest`.
-fn tapped_world(newest: u8, allows_plaintext: bool) -> (World, Rc<Wiretap>) {
+/// Two nodes with TLS.
+fn tapped_world() -> (World, Rc<Wiretap>) {
     let (memory, tap, tls) = (
         SimMemory::default(),
         Rc::<Wiretap>::default(),
         Ca::new().certify(&["10.0.0.1", "10.0.0.2"]),
     );
     let mut world = World::with_memory(1, 2, Some(tls.clone()), &memory);
-    for (id, newest) in [(1, Versions::SPOKEN.newest), (2, newest)] {
+    for id in [1, 2] {
         restart_with(&mut world, id, |runtime| {
             let regions = memory.of_node(runtime);
             let others = Rc::new(Tapped::<dyn Regions>(tap.clone(), regions.clone()));
-            let mut memory = RemoteMemory::new(runtime, others, regions, 16 << 20);
-            memory.allows_plaintext = allows_plaintext;
+            let memory = RemoteMemory::new(runtime, others, regions, 16 << 20);
             let tls = ready(&tls);
             Identity {
                 tls,
-                ..up_to(newest, memory)
+                ..with_memory(memory)
             }
         });
     }
@@ -83,23 +82,21 @@ fn has_plaintext(bytes: &Bytes) -> bool {
 
 #[test]
 fn regions_hold_only_ciphertext_that_never_repeats() {
-    for allows_plaintext in [false, true] {
-        let (world, tap) = tapped_world(Versions::SPOKEN.newest, allows_plaintext);
-        (0..3).for_each(|_| exchange(&world, 7));
-        let written = tap.written.borrow();
-        let bytes = written.iter().map(|bytes| bytes.len() as u64).sum();
-        assert_eq!(paths(&world), [("rdma_encrypted", "", bytes)]);
-        assert!(!written.iter().any(has_plaintext));
-        let starts: std::collections::BTreeSet<&[u8]> = written.iter().map(|bytes| &bytes[..16]).collect();
-        assert_eq!(starts.len(), 6);
-    }
+    let (world, tap) = tapped_world();
+    (0..3).for_each(|_| exchange(&world, 7));
+    let written = tap.written.borrow();
+    let bytes = written.iter().map(|bytes| bytes.len() as u64).sum();
+    assert_eq!(paths(&world), [("rdma_encrypted", "", bytes)]);
+    assert!(!written.iter().any(has_plaintext));
+    let starts: std::collections::BTreeSet<&[u8]> = written.iter().map(|bytes| &bytes[..16]).collect();
+    assert_eq!(starts.len(), 6);
 }
 
 #[test]
 fn a_damaged_or_replayed_region_ends_the_connection_and_reaches_nobody() {
     for fault in [Fault::Damage, Fault::Replay] {
         for request in [blocks(), stage(Bytes::from(vec![7; 300_000]))] {
-            let (world, tap) = tapped_world(Versions::SPOKEN.newest, false);
+            let (world, tap) = tapped_world();
             // The same request, so that a replay has the right length, plaintext and checksums.
             assert!(world.ask(2, request.clone(), SECOND).is_ok());
             let stages = || {
@@ -122,7 +119,7 @@ fn a_damaged_or_replayed_region_ends_the_connection_and_reaches_nobody() {
 
 #[test]
 fn after_a_damaged_request_the_next_one_goes_by_tls() {
-    let (world, tap) = tapped_world(Versions::SPOKEN.newest, false);
+    let (world, tap) = tapped_world();
     let request = stage(Bytes::from(vec![7; 300_000]));
     tap.next_fault.set(Fault::Damage);
     assert_eq!(world.ask(2, request.clone(), SECOND), Err(CallError::Lost));
@@ -130,14 +127,4 @@ fn after_a_damaged_request_the_next_one_goes_by_tls() {
     tap.next_fault.set(Fault::Damage);
     assert!(world.ask(2, request, SECOND).is_ok());
     assert!(paths(&world).contains(&("tcp", "transfer_failed", 300_000)));
-}
-
-#[test]
-fn a_peer_that_cannot_encrypt_gets_tls_unless_plaintext_is_allowed() {
-    for (allows_plaintext, path) in [(false, ("tcp", "older_peer")), (true, ("rdma", ""))] {
-        let (world, tap) = tapped_world(5, allows_plaintext);
-        exchange(&world, 7);
-        assert_eq!(paths(&world).iter().map(|used| (used.0, used.1)).collect::<Vec<_>>(), [path]);
-        assert_eq!(tap.written.borrow().iter().any(has_plaintext), allows_plaintext);
-    }
 }

@@ -38,10 +38,6 @@ impl Cluster {
     pub fn declare_remote(&mut self) {
         self.is_remote_declared = true;
     }
-    /// Nodes that start from now on speak no newer protocol version, like an earlier release.
-    pub fn set_newest_version(&mut self, newest: u8) {
-        self.versions.newest = newest;
-    }
     /// How nodes that start from now on heal.
     pub fn set_healing(&mut self, healing: HealOptions) {
         self.healing = healing;

@@ -58,13 +58,7 @@ impl ClientIncast {
         };
         let (world, memory) = (SimWorld::new(self.seed, options), SimMemory::default());
         memory.set_port(PORT);
-        let nodes = start(
-            &world,
-            self.senders,
-            openlake_peer::Versions::SPOKEN.newest,
-            SharedPort::new(None),
-            Some(&memory),
-        );
+        let nodes = start(&world, self.senders, SharedPort::new(None), Some(&memory));
         let (runtime, mesh) = nodes[0].clone();
         let coordinator = Rc::new(Coordinator {
             incast: self,

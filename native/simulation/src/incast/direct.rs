@@ -22,8 +22,8 @@ pub fn read_shards(seed: u64, bytes: u64, is_paced: bool) -> (f64, PortCounts) {
         ..SimOptions::default()
     };
     let world = SimWorld::new(seed, options);
-    // The links of the first protocol version are unpaced, as a client's connections are.
-    let nodes = start(&world, HOLDERS, 1, SharedPort::new(Some(u64::MAX)), None);
+    // The port's window has no limit, because no node paces a client's connections.
+    let nodes = start(&world, HOLDERS, SharedPort::new(Some(u64::MAX)), None);
     let shared = Rc::new((RefCell::new(Pacer::default()), Cell::new(bytes / BLOCK_BYTES as u64)));
     let read = |set: u32| {
         let ((runtime, mesh), shared) = (nodes[0].clone(), shared.clone());

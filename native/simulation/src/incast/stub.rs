@@ -86,13 +86,9 @@ fn layout(nodes: impl Iterator<Item = u32> + Clone) -> Arc<ClusterLayout> {
     })
 }
 
-/// Starts node 0, whose port is given, and the other nodes, which support protocol versions up to `version`. Returns all of them once they
-/// are linked. With `memory` they can write into the regions of clients.
-pub fn start(world: &SimWorld, senders: u32, version: u8, port: Arc<SharedPort>, memory: Option<&SimMemory>) -> Vec<(Runtime, Mesh)> {
-    let versions = Versions {
-        newest: version,
-        ..Versions::SPOKEN
-    };
+/// Starts node 0, whose port is given, and the other nodes. Returns all of them once they are linked.
+/// With `memory` they can write into the regions of clients.
+pub fn start(world: &SimWorld, senders: u32, port: Arc<SharedPort>, memory: Option<&SimMemory>) -> Vec<(Runtime, Mesh)> {
     let block = Bytes::from(vec![1; BLOCK_BYTES]);
     let start = |node: u32, layout: Arc<ClusterLayout>, port: Arc<SharedPort>| {
         let runtime = world.start_node(node, address(node).ip());
@@ -108,7 +104,7 @@ pub fn start(world: &SimWorld, senders: u32, version: u8, port: Arc<SharedPort>,
             cluster: [1; 16],
             node,
             boot: 1,
-            versions,
+            versions: Versions::SPOKEN,
             budget_bytes: DEFAULT_BUDGET_BYTES,
             port,
             regions: memory.map(|memory| memory.of_node(&runtime) as Rc<dyn Regions>),

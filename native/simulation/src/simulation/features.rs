@@ -68,7 +68,7 @@ fn pools_in_use(cluster: &Cluster) -> Vec<usize> {
 impl Run<'_> {
     /// The rest of a run, after the cluster has come up.
     pub(super) fn combine_features(&self, cluster: &mut Cluster, random: &mut Random, scenario: &Scenario) -> Option<()> {
-        // Shards are shared only once the cluster version has risen.
+        // The archive is written once all nodes are connected.
         cluster.run_for(CALM);
         let linked = &Linked::new(cluster, scenario);
         let written = write_archive(cluster, random, scenario, linked);

@@ -186,7 +186,7 @@ fn replacement_is_as_full(mutation: Option<Mutation>) -> bool {
     let (mut cluster, client) = start_without_scrub();
     let written = write_shared(&mut cluster, &client);
     cluster.run_for(SETTLING);
-    // Also while the cluster version cannot be learned from all nodes.
+    // Also while another node is down.
     cluster.cut_power(2);
     switch_on(mutation);
     let fits = replace(&mut cluster, 1) && is_about(used_bytes(&cluster, 1), used_bytes(&cluster, 0));

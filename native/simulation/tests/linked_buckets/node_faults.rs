@@ -1,4 +1,4 @@
-//! A node that does not know the cluster version or the time, or that its leader has lost, loses no write and reorders no request.
+//! A node that has not joined or does not know the time, or that its leader has lost, loses no write and reorders no request.
 
 use super::scene::{BUCKET, NODES, Scene, rare_healing, seconds};
 use openlake_drive::Request;
@@ -37,10 +37,9 @@ fn a_node_that_has_not_joined_keeps_pending_tombstones() {
     let have_records = |scene: &mut Scene| ["clean", "pending"].map(|key| !scene.records(1, key).is_empty());
     assert_eq!(have_records(&mut scene), [true, true]);
 
-    // A node learns the cluster version from its record, or from connections to all other nodes.
     scene.cluster.kill(4);
     let unreadable = scene.cluster.intercept().add(Action::Lose, |call| {
-        call.from == 0 && matches!(call.request, Request::Read { key, .. } if key.name == "cluster" || key.name == "cluster-version")
+        call.from == 0 && matches!(call.request, Request::Read { key, .. } if key.name == "cluster")
     });
     scene.cluster.restart(0);
     scene.cluster.run_for(seconds(60));

@@ -257,23 +257,3 @@ fn the_remote_and_readers_get_plaintext_while_drives_hold_ciphertext() {
         );
     }
 }
-
-#[test]
-fn a_cluster_links_only_once_all_nodes_are_upgraded() {
-    let mut scene = Scene::equipped(|cluster| cluster.set_newest_version(3));
-    scene.put("key", 1, 100);
-    scene.cluster.set_newest_version(4);
-    for node in 0..NODES {
-        let refused = scene.on(0, async |client| client.links.link(BUCKET, settings(BUCKET, Mode::Backup)).await);
-        assert!(
-            matches!(&refused, Err(StoreError::Unavailable(why)) if why.contains("release")),
-            "{refused:?}"
-        );
-        scene.cluster.restart(node);
-        scene.start_all();
-    }
-    assert!(scene.remote.requests(|_| true).is_empty());
-    scene.link(settings(BUCKET, Mode::Backup));
-    scene.flush_and_compare();
-    assert_eq!(scene.remote.value("b/key"), Some(1));
-}

@@ -81,17 +81,9 @@ fn a_range_of_up_to_a_stripe_reads_only_its_blocks() {
 }
 
 #[test]
-fn every_range_of_every_size_is_right_in_any_shape_and_beside_older_nodes() {
-    for (shape, version) in [
-        (PRODUCTION, 7),
-        (PRODUCTION, 6),
-        (Shape::one_set(2, 2), 7),
-        (Shape::one_set(1, 2), 7),
-    ] {
-        let mut scene = Scene::of(shape, |cluster| {
-            cluster.encrypt();
-            cluster.set_newest_version(version);
-        });
+fn every_range_of_every_size_is_right_in_any_shape() {
+    for shape in [PRODUCTION, Shape::one_set(2, 2), Shape::one_set(1, 2)] {
+        let mut scene = Scene::of(shape, |cluster| cluster.encrypt());
         let (mut random, stripe) = (Random::new(2), u64::from(shape.data) * BLOCK);
         for size in [
             1,

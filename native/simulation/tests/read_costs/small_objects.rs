@@ -1,8 +1,9 @@
-//! A read quorum can decode a small object, from the cluster version on that allows it.
+//! A read quorum can decode a small object.
 
 use super::scene::{BUCKET, KIB, LIMIT, MIB, Object, PRODUCTION, Scene, read, target};
 use bytes::Bytes;
-use openlake_object::{AskedEncryption, Range, RebalanceOptions, Versioning};
+use openlake_drive::Request;
+use openlake_object::{AskedEncryption, Range, Versioning};
 use openlake_simulation::operator::{Operator, PASS, Step};
 use openlake_simulation::random::Random;
 use openlake_simulation::shape::Shape;
@@ -16,12 +17,16 @@ fn coding(scene: &mut Scene, key: &str) -> (u8, u8) {
     (heads[0].coding.data, heads[0].coding.parity)
 }
 
-fn upgrade(scene: &mut Scene) {
-    scene.cluster.set_newest_version(7);
-    for node in Vec::from_iter(scene.cluster.members()) {
-        scene.cluster.restart(node);
-    }
-    scene.cluster.run_for(Duration::from_secs(5));
+/// Stores an object without the mark of the narrow coding in its write id, as 0.5.0 did. With 2 + 2, both codings have the same shards.
+fn put_unmarked(scene: &mut Scene, key: &'static str) -> Object {
+    scene.cluster.intercept().set_rewrite(Some(|request| {
+        if let Request::Accept { record, .. } = request {
+            record.write_id.0[15] ^= 1;
+        }
+    }));
+    let object = scene.put_plain(key, 4 * KIB);
+    scene.cluster.intercept().set_rewrite(None);
+    object
 }
 
 #[test]
@@ -152,12 +157,12 @@ fn a_batch_gets_the_further_shards_of_objects_that_need_them() {
 }
 
 #[test]
-fn an_object_keeps_the_coding_of_its_cluster_version_in_a_move_and_as_a_noncurrent_version() {
+fn an_object_keeps_its_kind_of_coding_in_a_move_and_as_a_noncurrent_version() {
     let mut scene = Scene::of(Shape::one_set(2, 2), |cluster| {
-        cluster.set_newest_version(6);
+        cluster.intercept();
         cluster.allow_replacements();
     });
-    let old = scene.put_plain("old", 4 * KIB);
+    let (old, new) = (put_unmarked(&mut scene, "old"), scene.put_plain("new", 4 * KIB));
     let mut operator = Operator::new(200, Random::new(7));
     let mut take = |scene: &mut Scene, steps: &[Step]| {
         let until = scene.cluster.now().after(LIMIT);
@@ -168,20 +173,8 @@ fn an_object_keeps_the_coding_of_its_cluster_version_in_a_move_and_as_a_noncurre
             scene.cluster.run_for(PASS);
         }
     };
-    let set_paused = |scene: &mut Scene, paused| {
-        let rate_bytes_per_second = None;
-        scene.cluster.set_rebalance(RebalanceOptions {
-            paused,
-            rate_bytes_per_second,
-        });
-    };
 
-    // The cluster version rises in the middle of the move.
-    set_paused(&mut scene, true);
     take(&mut scene, &[Step::Join(PRODUCTION), Step::Grow { pool: 1, weight: 100_000 }]);
-    upgrade(&mut scene);
-    let new = scene.put_plain("new", 4 * KIB);
-    set_paused(&mut scene, false);
     take(&mut scene, &[Step::EndMoves, Step::AwaitPurge]);
     assert_eq!(["old", "new"].map(|key| coding(&mut scene, key)), [(12, 4), (3, 13)]);
     scene.cost(old, vec![None; 20]);

@@ -5,7 +5,7 @@ use super::move_scene::{CLIENT, NAME, NEW, OLD, Scene, reads_record};
 use bytes::Bytes;
 use openlake_drive::mutation::Mutation;
 use openlake_drive::{Key, Request, Residence, Space};
-use openlake_object::{CacheLimits, Condition, NEWEST_CLUSTER_VERSION, Presence, PutTarget, Store};
+use openlake_object::{CacheLimits, Condition, Presence, PutTarget, Store};
 use openlake_simulation::interceptor::Action;
 use openlake_simulation::node::usual_healing;
 use openlake_simulation::operator::Step;
@@ -20,8 +20,6 @@ const LIMITS: CacheLimits = CacheLimits {
 /// The scene's key is in a cache bucket, and holds `OLD`.
 fn with_cached_object() -> Scene {
     let mut scene = Scene::new(usual_healing());
-    let store = scene.cluster.serving(CLIENT).expect("the node serves").store;
-    scene.run_until("the cluster version rises", |_| store.cluster_version() == NEWEST_CLUSTER_VERSION);
     let created = scene.at(CLIENT, async |store: Store, _| {
         store.catalog.create_cache_bucket("cache", LIMITS).await
     });

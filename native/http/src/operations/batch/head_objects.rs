@@ -20,7 +20,7 @@ const FORMAT: ListFormat = ListFormat {
     max_bytes: 4 << 20,
     has_parameters: false,
 };
-/// Asks for a second bitmap. Clients of 0.5.0 would reject the longer body.
+/// Asks for a second bitmap, which makes the body longer.
 const UNREACHABLE_HEADER: &str = "x-openlake-report-unreachable";
 /// Lookups in flight. They read no object data, so they need no memory for bodies.
 const CONCURRENCY: usize = 64;

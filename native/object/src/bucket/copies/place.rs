@@ -1,7 +1,7 @@
 //! Which erasure sets hold the copies of a record, and under which keys.
 //!
 //! Key of a copy: `copy/HOME/NAME SALT`. HOME is the id of the record's home set. SALT is the smallest number with which the ordinary
-//! placement puts the key into the wanted set, so healing and older releases treat a copy like any other key. A write-off or a move
+//! placement puts the key into the wanted set, so healing treats a copy like any other key. A write-off or a move
 //! changes where records and copies belong, so the copies start again under `copy/HOME@EPOCH/`, with the epoch of the latest such change.
 //! HOME, the sets and the salts follow the layout's last placement, which is the weights of its sets.
 

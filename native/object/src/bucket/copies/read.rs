@@ -46,7 +46,7 @@ pub(crate) async fn read_after_failure(
     Ok(newest.and_then(|StoredRecord { head, payload }| original_head(head).map(|head| StoredRecord { head, payload })))
 }
 
-/// Whether every record of a set was copied. Until then a release that writes no copies may have changed any of them.
+/// Whether every record of a set was copied. Until then any may lack its copies, as those that 0.1.0 stored do.
 pub(crate) async fn are_complete(coordinator: &Rc<Coordinator>, home: (&Arc<ClusterLayout>, usize)) -> bool {
     let marks = copies_of(coordinator, home, COMPLETE).unwrap_or_default();
     join_all(marks.iter().map(head)).await.iter().any(Result::is_ok)

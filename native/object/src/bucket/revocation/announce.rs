@@ -1,7 +1,7 @@
 //! Blocks the id of a signer record on this node, and tells the others.
 //!
 //! The announcement is a job (wire-protocol.md, "Jobs") instead of `Touched`, because its answer must show that the node's control plane
-//! refuses the signer too. An earlier release cannot decode it, and gives no outcome.
+//! refuses the signer too.
 
 use crate::bucket::buckets::Buckets;
 use crate::set::coordinator::Coordinator;
@@ -12,7 +12,8 @@ use openlake_peer::{NodeAnswer, NodeRequest};
 use std::rc::{Rc, Weak};
 use std::time::Duration;
 
-/// As the start of a link's job, it would be a bucket name longer than the message. The id follows, unless it is only a probe.
+/// As the start of a link's job, it would be a bucket name longer than the message. The id follows, except in the probes that nodes
+/// of 0.6.0 send: they revoke keys in this way only once every node has confirmed one.
 const TAG: &[u8] = b"\xff\xff\xff\xffrevoked";
 const CONFIRMED: &[u8] = &[1];
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
@@ -22,8 +23,8 @@ const RETRIES_PER_ROUND: u32 = 20;
 /// The nodes that answered.
 pub(super) struct Answers {
     pub confirmed: Vec<u32>,
-    /// Those of an earlier release.
-    pub older: Vec<u32>,
+    /// Those that take no jobs, as while they start.
+    pub unready: Vec<u32>,
 }
 
 /// From now on, neither the drives nor the coordinators of this node serve the signer. Its intent is stored.
@@ -47,8 +48,8 @@ pub(crate) fn answer(buckets: &Rc<Buckets>, job: &[u8]) -> Option<Bytes> {
 }
 
 /// Tells all nodes but the `skipped` ones of a blocked id. This node counts as confirmed.
-pub(super) async fn announce(coordinator: &Rc<Coordinator>, id: Option<u64>, skipped: &[u32]) -> Answers {
-    let job: Bytes = TAG.iter().copied().chain(id.into_iter().flat_map(u64::to_le_bytes)).collect();
+pub(super) async fn announce(coordinator: &Rc<Coordinator>, id: u64, skipped: &[u32]) -> Answers {
+    let job: Bytes = TAG.iter().copied().chain(id.to_le_bytes()).collect();
     let layout = coordinator.slots.layout();
     let nodes = layout.nodes.iter().map(|node| node.id);
     let (own, others): (Vec<u32>, Vec<u32>) = nodes
@@ -60,15 +61,15 @@ pub(super) async fn announce(coordinator: &Rc<Coordinator>, id: Option<u64>, ski
             .call_node(*node, NodeRequest::Job(job.clone()), coordinator.deadline / 2)
     };
     let results = join_all(others.iter().map(call)).await;
-    let (mut confirmed, mut older) = (own, Vec::new());
+    let (mut confirmed, mut unready) = (own, Vec::new());
     for (node, result) in others.into_iter().zip(results) {
         match result {
             Ok(NodeAnswer::Job(outcome)) if outcome == CONFIRMED => confirmed.push(node),
-            Ok(_) => older.push(node),
+            Ok(_) => unready.push(node),
             Err(_) => {}
         }
     }
-    Answers { confirmed, older }
+    Answers { confirmed, unready }
 }
 
 /// Every node that knows of an intent does this, so a node that missed it learns of it from the first one that reaches it.
@@ -82,7 +83,7 @@ async fn spread(buckets: Weak<Buckets>, id: u64) {
             told.clear();
         }
         buckets.coordinator.runtime.sleep(RETRY_INTERVAL).await;
-        let answers = announce(&buckets.coordinator, Some(id), &told).await;
+        let answers = announce(&buckets.coordinator, id, &told).await;
         told.extend(answers.confirmed);
     }
 }

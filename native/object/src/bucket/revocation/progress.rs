@@ -1,7 +1,6 @@
 //! What a node knows of unfinished revocations, so that it lists and announces them only while there may be one. Shared by its cores.
 
 use std::collections::HashSet;
-use std::sync::atomic::AtomicBool;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 #[derive(Clone, Debug, Default)]
@@ -17,8 +16,6 @@ pub(super) struct Known {
 #[derive(Debug, Default)]
 pub(crate) struct Progress {
     known: Mutex<Known>,
-    /// A core follows which nodes support revocations.
-    pub(super) is_following: AtomicBool,
 }
 
 impl Progress {

@@ -317,11 +317,6 @@ impl Link {
     }
     /// Runs a task on a node.
     pub async fn run_on(&self, node: u32, key: &Bytes, task: Task) -> Result<Outcome, Failure> {
-        let outcome = self.offer(node, key, task).await?;
-        outcome.ok_or_else(|| Failure::new(Cause::Local, format!("node {node} takes no transfers at present")))
-    }
-    /// The same. `None`: the node has not begun it, as it takes no jobs or does not know this one.
-    pub async fn offer(&self, node: u32, key: &Bytes, task: Task) -> Result<Option<Outcome>, Failure> {
         let timeout = if matches!(task, Task::Report { .. }) {
             REPORT_TIMEOUT
         } else {
@@ -339,7 +334,8 @@ impl Link {
         };
         match outcome {
             Some(Outcome::Failed { failure }) => Err(failure),
-            outcome => Ok(outcome),
+            Some(outcome) => Ok(outcome),
+            None => Err(Failure::new(Cause::Local, format!("node {node} takes no transfers at present"))),
         }
     }
     /// Runs a read from the remote on the node that joins all requests for it, or here if that one does not answer.

@@ -17,8 +17,7 @@
 //!          8 checksum CRC-64/NVME u64                     9 sent part    etag text, MD5 text
 //! ```
 //!
-//! Nodes of 0.3.0 give no outcome for tasks 8 to 12, so the node that asked does 8 to 11 itself, and sends 2 for 12.
-//! Nodes of 0.4.0 give none for 13 either, and those of 0.5.0 none for 14 and 15, which the node that asked then does itself.
+//! Only nodes of 0.6.0 send task 2, after task 12 has got no outcome.
 
 use crate::link::record::failure::Failure;
 use bytes::Bytes;

@@ -1,7 +1,6 @@
 //! How far a pass over both listings has come (linked-buckets.md, "Imports").
 //!
-//! Its text is the last key that is done, U+0001, and the other fields in hex. Nodes of 0.3.0 take that for a key, and so continue
-//! at the same place.
+//! Its text is the last key that is done, U+0001, and the other fields in hex. A position of 0.3.0 is only the key.
 
 use crate::link::coordination::context::Link;
 use crate::link::coordination::records::PAGE;

@@ -36,10 +36,10 @@ pub(crate) struct Check {
     composite: Option<MultipartMd5>,
 }
 
-/// What a record keeps of the MD5s of its uploaded parts. `None`: one is unknown, or they are too many.
-pub(crate) fn part_digests(md5s: &[Option<String>]) -> Option<String> {
+/// What a record keeps of the MD5s of its uploaded parts. `None`: they are too many.
+pub(crate) fn part_digests(md5s: &[&str]) -> Option<String> {
     let digits = PART_DIGITS.min(MAX_DIGITS / md5s.len().max(1));
-    let digests = md5s.iter().map(|md5| md5.as_ref()?.get(..digits));
+    let digests = md5s.iter().map(|md5| md5.get(..digits));
     digests.collect::<Option<String>>().filter(|_| digits > 0)
 }
 

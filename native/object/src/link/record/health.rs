@@ -1,6 +1,6 @@
 //! What comparisons and reads have shown about a link's remote. Any node changes this record, by compare-and-swap.
 //!
-//! Its key is `link/ID/health` in the reserved bucket. It is apart from the state record, which nodes of 0.3.0 must be able to read.
+//! Its key is `link/ID/health` in the reserved bucket.
 //!
 //! ```text
 //! health   link u64, hold text, is wary u8, dropped u64, dropped since u64,

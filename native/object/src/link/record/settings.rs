@@ -52,7 +52,7 @@ pub struct LinkSettings {
     pub remote_expirations: Vec<Expiration>,
 }
 
-/// What a link has recorded about its remote and its options, in the same setting. Older nodes ignore and drop the lines that they lack.
+/// What a link has recorded about its remote and its options, in the same setting. The setting of an older link lacks some lines.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Binding {
     /// The store that has the clean objects. Empty: not recorded yet.

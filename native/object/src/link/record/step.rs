@@ -69,8 +69,7 @@ pub(crate) struct Progress {
     pub partial_bytes: u64,
     /// The last object that had to be skipped and why, or why an import is held.
     pub refusal: String,
-    /// It follows the other fields after a hyphen, unless it is empty. An import has `local` and `local_bytes` in `count` and `version`,
-    /// so nodes of 0.3.0 continue it until it finds a difference, and refuse its token from then on.
+    /// It follows the other fields after a hyphen, unless it is empty. An import has `local` and `local_bytes` in `count` and `version`.
     pub tally: Tally,
 }
 

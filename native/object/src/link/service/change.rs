@@ -20,7 +20,6 @@ use crate::list::page::{Listing, list_heads};
 use crate::set::bucket_view::{BucketView, LinkView, Versioning};
 use bytes::Bytes;
 use openlake_drive::Kind;
-use openlake_peer::JOBS_SINCE;
 use openlake_remote::{ListedPage, Mode, Target};
 use std::rc::Rc;
 
@@ -29,10 +28,6 @@ impl Context {
     /// and the remote's endpoint is accepted whatever it has.
     pub async fn link_to(self: &Rc<Self>, name: &str, mut wanted: LinkSettings, is_forced: bool) -> Result<(), StoreError> {
         let (buckets, mode) = (&self.store.buckets, wanted.target.mode);
-        if buckets.coordinator.cluster_version() < JOBS_SINCE {
-            let reason = "a node runs a release that does not support linked buckets, or has not been reached yet";
-            return Err(StoreError::Unavailable(reason.to_owned()));
-        }
         wanted.mirrors_deletes = mode == Mode::WriteBack || mode == Mode::Backup && wanted.mirrors_deletes;
         let first = live_record(buckets, name).await?.view;
         check_kind(name, first, mode)?;

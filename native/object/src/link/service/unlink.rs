@@ -156,7 +156,7 @@ impl Link {
     async fn compare_page(&self, progress: &mut Progress) -> Result<(Option<String>, bool), StoreError> {
         let compare = async { Verifier::of_all(self, &*self.remote().await?).advance(progress).await };
         let compared = compare.await;
-        // Nodes of 0.3.0 refuse a token that has differences.
+        // An unlink reports no counts, so its token need not carry them.
         progress.tally = Tally::default();
         match compared {
             Ok((differences, is_done)) => {

@@ -35,17 +35,17 @@ impl Upload<'_> {
 struct SentPart {
     number: u16,
     etag: String,
-    /// In hex. Nodes of older releases report none.
-    md5: Option<String>,
+    /// In hex.
+    md5: String,
 }
 
 impl SentPart {
-    fn receipt(&self, parts: Parts) -> Option<Receipt<'_>> {
-        Some(Receipt {
+    fn receipt(&self, parts: Parts) -> Receipt<'_> {
+        Receipt {
             range: parts.span(self.number),
-            md5: self.md5.as_deref()?,
+            md5: &self.md5,
             etag: &self.etag,
-        })
+        }
     }
 }
 
@@ -73,7 +73,7 @@ impl Sender<'_> {
         };
 
         let sent = self.send_all(&upload, retries).await?;
-        let receipts: Vec<_> = sent.iter().filter_map(|part| part.receipt(parts)).collect();
+        let receipts: Vec<_> = sent.iter().map(|part| part.receipt(parts)).collect();
         check_parts(&receipts)?;
         let etag = self.complete(&upload, &sent).await?;
         self.lease.state.borrow_mut().uploads.retain(|open| *open != note);
@@ -81,7 +81,7 @@ impl Sender<'_> {
         let check = async |_| Box::pin(check_stored(link, (key, listed), &etag, receipts.last())).await;
         self.attempts(Retries::Many, 0, None, check).await?;
         link.counters.add(Count::UploadedObjects, 1);
-        let md5s: Vec<_> = sent.iter().map(|part| part.md5.clone()).collect();
+        let md5s: Vec<_> = sent.iter().map(|part| part.md5.as_str()).collect();
         let digests = part_digests(&md5s).filter(|_| upload.has_usual_parts());
         self.mark_clean((key, listed), &etag, digests.as_deref()).await
     }
@@ -106,12 +106,10 @@ impl Sender<'_> {
                 false => self.request_part(upload, number).await,
             };
             let outcome = self.attempts(retries, upload.listed.size, None, request).await;
-            let (etag, md5) = match outcome.inspect_err(|_| has_failed.set(true))? {
-                Outcome::SentPart { etag, md5 } => (etag, Some(md5)),
-                Outcome::Sent { etag } => (etag, None),
-                _ => return Err(Failure::superseded()),
-            };
-            Ok(SentPart { number, etag, md5 })
+            match outcome.inspect_err(|_| has_failed.set(true))? {
+                Outcome::SentPart { etag, md5 } => Ok(SentPart { number, etag, md5 }),
+                _ => Err(Failure::superseded()),
+            }
         };
         let numbers = stream::iter(1..=upload.parts.count());
         // A part that is still on its way would outlive the abort of its upload, so a failure waits for all.
@@ -121,39 +119,25 @@ impl Sender<'_> {
         Ok(sent)
     }
 
-    /// A node of an older release may not know the task. This node then sends a range itself, and a usual part goes without its hash.
     async fn request_part(&self, upload: &Upload<'_>, number: u16) -> Result<Outcome, Failure> {
-        let (link, key) = (self.link, upload.key);
-        let node = self.any_node();
         let (listed, id) = (upload.listed.clone(), upload.id.clone());
-        if !upload.has_usual_parts() {
+        let task = if upload.has_usual_parts() {
+            Task::UploadHashedPart {
+                listed,
+                upload: id,
+                number,
+            }
+        } else {
             let range = upload.parts.span(number);
-            let task = Task::UploadRange {
+            Task::UploadRange {
                 listed,
                 upload: id,
                 number,
                 first: range.start,
                 length: range.end - range.start,
-            };
-            return match link.offer(node, key, task.clone()).await? {
-                Some(outcome) => Ok(outcome),
-                None => link.run_on(link.coordinator().node, key, task).await,
-            };
-        }
-        let hashed = Task::UploadHashedPart {
-            listed: listed.clone(),
-            upload: id.clone(),
-            number,
+            }
         };
-        if let Some(outcome) = link.offer(node, key, hashed).await? {
-            return Ok(outcome);
-        }
-        let unhashed = Task::UploadPart {
-            listed,
-            upload: id,
-            number,
-        };
-        link.run_on(node, key, unhashed).await
+        self.link.run_on(self.any_node(), upload.key, task).await
     }
 
     /// Returns the object's ETag, also if a request has succeeded without an answer.

@@ -14,11 +14,22 @@ impl Acceptor {
         }
     }
 
+    /// Gives manifests the form that 0.1.0 stored. With one data shard, each shard is a multiple of the payload, so zeros are zeros in all.
+    pub fn remove_page_headers(&mut self) {
+        let records = self.keys.values_mut().flat_map(|versions| &mut versions.records);
+        for version in records.filter(|version| version.record.coding.manifest) {
+            let mut bytes = version.bytes.to_vec();
+            bytes[1] = 0;
+            bytes[24..].chunks_mut(64).for_each(|entry| entry[2..8].fill(0));
+            version.bytes = bytes.into();
+        }
+    }
+
     pub(super) fn read(&self, key: &Key, want: Want) -> Answer {
         let newest = self.keys.get(key).and_then(|versions| versions.records.first());
         let newest = newest.filter(|Version { record, .. }| !record.coding.is_large_manifest(record.payload_size));
         let shard = match (want, newest) {
-            // As a node of 0.5.0 is asked for it.
+            // The whole block, as a drive sends it for a small object.
             (Want::Slice(slice) | Want::GuessedSlice(slice), Some(_)) => {
                 let (first, count) = (slice.block, u32::from(slice.length > 0));
                 return self.read(key, Want::Blocks { first, count });

@@ -71,12 +71,3 @@ fn a_cache_route_has_its_own_flag_and_follows_the_placement_epoch() {
     assert_eq!(behind_generation(0), [&[0x40][..], &rest].concat());
     assert_eq!(behind_generation(8), [&[0xc0, 8][..], &[0; 11], &rest].concat());
 }
-
-#[test]
-fn an_older_coordinator_hears_a_declined_write_as_acknowledged() {
-    for (version, tag) in [(3, 5), (4, 40)] {
-        let (mut head, mut bulk) = (Vec::new(), Vec::new());
-        Answer::Declined.encode(&mut Writer::new(&mut head, &mut bulk).speaking(version));
-        assert_eq!(head, [tag]);
-    }
-}

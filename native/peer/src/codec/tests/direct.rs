@@ -1,6 +1,5 @@
-//! Messages that direct transfers and batches use since version 4, and what older nodes get in their place.
+//! The messages of direct transfers and batches.
 
-use super::healing::as_received;
 use super::*;
 use openlake_drive::{ExpectedShard, ShardDigests};
 
@@ -33,12 +32,4 @@ pub fn answer() -> impl Strategy<Value = Answer> {
     });
     let read = proptest::option::of((state(), proptest::option::of(shard_bytes())));
     prop_oneof![supplied, vec(read, 0..3).prop_map(Answer::States)]
-}
-
-proptest! {
-    #[test]
-    fn a_node_of_version_3_gets_a_request_without_effect(request in request()) {
-        let after = Some((u64::MAX, Space::Part));
-        prop_assert_eq!(as_received(&request, 3), Ok(Request::NextSpace { after }));
-    }
 }

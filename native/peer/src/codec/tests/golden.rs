@@ -2,7 +2,7 @@
 
 use super::*;
 
-/// These bytes are the format of version 2: a change of them is a change of the version.
+/// These bytes are the format of version 7: a change of them is a change of the version.
 #[test]
 fn golden_bytes() {
     let ballot = Ballot {
@@ -49,7 +49,6 @@ fn golden_bytes() {
     expected.extend([6, 0, 0, 0, 7, 0, 0, 0, 0, 0, 0, 0]);
     assert_eq!(written(&envelope).0, expected);
 
-    // Version 3 adds a route.
     let route = Route {
         epoch: 8,
         seal: 9,
@@ -71,7 +70,7 @@ fn golden_bytes() {
         ]
     );
 
-    // Nodes of 0.1.0 recognize a blank drive only by this text.
+    // Nodes recognize a blank drive only by this text.
     let mut expected = vec![14, 45, 0, 0, 0];
     expected.extend(b"the drive is blank and waits for its adoption");
     assert_eq!(written(&Answer::Blank).0, expected);

@@ -1,6 +1,5 @@
-//! Messages that rebalancing uses since version 3, and what older nodes get in their place.
+//! The messages of rebalancing.
 
-use super::healing::as_received;
 use super::*;
 use openlake_drive::{Cursors, HandoffState, HandoffStatus, Move, Placement, Placements, Position};
 
@@ -51,17 +50,6 @@ pub fn answer() -> impl Strategy<Value = Answer> {
         Just(Answer::Sealed),
         (handoff_state(), vec(row, 0..3)).prop_map(|(state, rows)| routed_page(state.cursors(), rows)),
     ]
-}
-
-#[test]
-fn a_node_of_version_2_gets_messages_that_it_knows_and_no_filtered_page() {
-    let after = Some((u64::MAX, Space::Part));
-    assert_eq!(as_received(&Request::Handoff { state: None }, 2), Ok(Request::NextSpace { after }));
-    assert_eq!(as_received(&NodeRequest::Layout { reload_for: 1 }, 2), Ok(NodeRequest::Ping));
-    let page = routed_page(Cursors::default(), Vec::new());
-    for answer in [Answer::Redirect(Box::default()), Answer::Sealed, page] {
-        assert!(matches!(as_received(&answer, 2), Ok(Answer::Wrong(_))), "{answer:?}");
-    }
 }
 
 #[test]

@@ -1,6 +1,5 @@
-//! Probes and the messages about slow members since version 7, and what older nodes are asked in their place.
+//! Probes and the messages about slow members.
 
-use super::healing::as_received;
 use super::*;
 
 pub fn request() -> impl Strategy<Value = Request> {
@@ -22,11 +21,6 @@ pub fn answer() -> impl Strategy<Value = Answer> {
 }
 
 #[test]
-fn an_older_node_gets_a_request_without_effect() {
-    let health = NodeRequest::Health(Bytes::from_static(b"message"));
-    assert_eq!(
-        [as_received(&health, 6), as_received(&health, 7)],
-        [Ok(NodeRequest::Ping), Ok(health)]
-    );
-    assert!(matches!(as_received(&Request::Load, 6), Ok(Request::NextSpace { .. })));
+fn a_health_message_survives() {
+    survives(&NodeRequest::Health(Bytes::from_static(b"message")));
 }

@@ -1,6 +1,5 @@
-//! Reads of slices since version 7, and what older nodes are asked in their place.
+//! Reads of slices.
 
-use super::healing::as_received;
 use super::*;
 use openlake_drive::{Slice, SliceBytes};
 
@@ -27,13 +26,4 @@ pub fn answer() -> impl Strategy<Value = Answer> {
         });
         Answer::Slice { state, slice }
     })
-}
-
-proptest! {
-    #[test]
-    fn a_node_of_version_6_is_asked_for_the_whole_block(key in key(), block in any::<u32>(), length in 0..3_u32) {
-        let (want, count) = (Want::GuessedSlice(Slice { block, offset: 5, length }), length.min(1));
-        let received = as_received(&Request::Read { key: key.clone(), want }, 6);
-        prop_assert_eq!(received, Ok(Request::Read { key, want: Want::Blocks { first: block, count } }));
-    }
 }

@@ -1,4 +1,4 @@
-//! Stage requests in both of their forms.
+//! Stage requests.
 
 use super::*;
 
@@ -38,21 +38,5 @@ fn a_damaged_block_is_refused() {
         let mut damaged = bulk.to_vec();
         damaged[at] ^= 1;
         assert_eq!(decode_all::<Request>(&head, damaged.into()), Err(DecodeError::Damaged));
-    }
-}
-
-#[test]
-fn an_older_node_gets_one_byte_string_under_the_checksum_of_the_frame() {
-    // The last block of the longest one is too short to be bulk by itself.
-    for length in [0, 100, 4096, (2 << 16) + 100] {
-        let bytes: Bytes = (0..length).map(|at: u32| (at % 251) as u8).collect();
-        let (mut head, mut bulk) = (Vec::new(), Vec::new());
-        let mut writer = Writer::new(&mut head, &mut bulk).speaking(2);
-        stage(&bytes).encode(&mut writer);
-        assert!(!writer.has_checked_bulk());
-        let (inline, behind) = bytes.split_at(if length < 4096 { bytes.len() } else { 0 });
-        assert!(head[0] == 3 && head.ends_with(&[&length.to_le_bytes(), inline].concat()));
-        assert!(bulk.concat() == behind);
-        assert!(decode_all(&head, bulk.concat().into()) == Ok(stage(&bytes)));
     }
 }

@@ -24,11 +24,6 @@ impl Prepared {
 }
 
 impl Outgoing {
-    /// The protocol version.
-    pub fn version(&self) -> u8 {
-        self.version
-    }
-
     /// Makes a frame that is queued later, by [`Outgoing::send`].
     pub fn prepare(&self, kind: FrameKind, message: &impl Wire) -> Result<Prepared, FrameError> {
         let (mut head, mut bulk) = (vec![0; HEADER_BYTES], Vec::new());
