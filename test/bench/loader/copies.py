@@ -54,19 +54,20 @@ def copy(source: str, target: str, s5cmd_verb: str) -> None:
         subprocess.run(ours if LIBRARY == "openlake" else [*S5CMD, s5cmd_verb, source + "*", target], check=True)
 
 
-def generate(count: int, size: int) -> float:
-    """The seconds in which the load generator stores so many objects from memory, without its start."""
-    words = ["checkpoint", "--phase", "save"] if size > 32 * MIB else ["put", "--objects", str(count), "--concurrency", "64"]
+def generate(phase: str, verb: str, count: int, size: int) -> float:
+    """The seconds in which the load generator moves so many objects from or to memory, without its start."""
+    words = ["checkpoint", "--phase", phase] if size > 32 * MIB else [verb, "--objects", str(count), "--concurrency", "64"]
     words += ["--size", str(size), "--count", str(count), "--payload", "unsigned", "--prefix", f"{LIBRARY}/{size}/", "--keep", "--json"]
-    with measured():
-        output = subprocess.check_output([*json.loads(os.environ["GENERATOR"]), *words])
-    [operation] = [each for each in json.loads(output)["operations"] if each["name"] in ("put", "save")]
+    output = subprocess.check_output([*json.loads(os.environ["GENERATOR"]), *words])
+    [operation] = [each for each in json.loads(output)["operations"] if each["name"] in (phase, verb)]
     return operation["count"] / operation["perSecond"]
 
 
 def upload() -> None:
     if LIBRARY == "floor":
-        figures["wallSeconds"] = sum(generate(count, size) for count, size in GROUPS)
+        with measured():
+            seconds = sum(generate("save", "put", count, size) for count, size in GROUPS)
+        figures["wallSeconds"] = seconds
     else:
         copy(f"{SOURCE}/", PREFIX, "cp")
 
@@ -78,6 +79,8 @@ def download() -> None:
     if LIBRARY == "floor":
         with measured():
             write_files(COPY)
+        # Reading and writing can overlap.
+        figures["wallSeconds"] = max(figures["wallSeconds"], sum(generate("restore", "get", count, size) for count, size in GROUPS))
     else:
         copy(PREFIX, f"{COPY}/", "cp")
     assert sorted(os.listdir(COPY)) == sorted(os.listdir(SOURCE))
