@@ -16,6 +16,9 @@ const BLOCK_BYTES = 128 * KIB;
 const READS = 4;
 const SPAN_BYTES = 512 * KIB;
 
+/** Bodies get 9/40 of the budget, of which a quarter is reserved for small ones. */
+const LARGE_BODIES_SHARE = (9 / 40) * (3 / 4);
+
 /** A core's credit for one other node. */
 const CREDIT_BYTES = MIB;
 
@@ -41,8 +44,7 @@ export function memoryNeed(shape: NodeShape): MemoryNeed {
   const needs: MemoryNeed[] = [
     needOfDrives(drivesBudgetBytes),
     ...sets.map(({ data, parity }) => ({
-      // Bodies get a tenth of the budget, of which a quarter is reserved for small ones.
-      neededBytes: (10 * cores * 4 * (UPLOADS * (data + parity) * BLOCK_BYTES + READS * data * SPAN_BYTES)) / 3,
+      neededBytes: (cores * (UPLOADS * (data + parity) * BLOCK_BYTES + READS * data * SPAN_BYTES)) / LARGE_BODIES_SHARE,
       purpose: `the request bodies of ${ofCores} with ${data} + ${parity} shards`,
     })),
     {

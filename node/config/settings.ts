@@ -96,8 +96,8 @@ export const Network = Type.Object(
      */
     rdma_client_networks_trusted: Type.Optional(Type.Boolean({ fallback: false })),
     /**
-     * [Traffic class](docs/operating/rdma.md#traffic-class) of queue pair transfers: four times the DSCP, plus the ECN bits. If absent,
-     * 0. libfabric uses the host's default, which `openlake fabric check` compares with this value.
+     * The [traffic class](docs/operating/rdma.md#traffic-class) that `openlake fabric check` expects as the host's default: four times the
+     * DSCP, plus the ECN bits. It does not set the class.
      */
     rdma_traffic_class: Type.Optional(Type.Integer({ minimum: 0, maximum: 255 })),
     /** [Receive window](docs/internals/pacing.md): the bytes that peers may have in flight to this node. If absent, sized automatically. */

@@ -126,10 +126,7 @@ const entries = {
   QuotaExceeded: { status: 403, message: 'The request would exceed the bucket quota.', varies: true },
   ReplicationConfigurationNotFoundError: { status: 404, message: 'The replication configuration was not found.' },
   RDMANotSupported: { status: 501, message: 'This request cannot use RDMA. Nothing was stored; send it again without x-amz-rdma-token.' },
-  RDMASessionConflict: { status: 409, message: 'This RDMA session was not prepared, has already started, or has ended.' },
   RDMATransferFailed: { status: 500, message: 'The RDMA transfer failed. Nothing was stored.' },
-  RDMATransferTimeout: { status: 408, message: 'The RDMA transfer timed out. Nothing was stored.' },
-  RDMATransferTooLarge: { status: 413, message: 'The object is too large for one RDMA transfer. Use HTTP or a multipart upload.' },
   RequestHeaderSectionTooLarge: { status: 400, message: 'Your request header section exceeds the maximum allowed size.' },
   RequestTimeTooSkewed: { status: 403, message: 'The difference between the request time and the current time is too large.' },
   RequestTimeout: {

@@ -69,8 +69,8 @@ export const Network = Type.Object(
         maximum: 255,
         nodeKey: 'network.rdma_traffic_class',
         description:
-          'RoCE traffic class of queue pair transfers: four times the DSCP, plus the ECN bits, such as 106. Defaults to 0. libfabric ' +
-          "uses the host's default, which `openlake fabric check` compares with this value.",
+          "RoCE traffic class that `openlake fabric check` expects as each host's default: four times the DSCP, plus the ECN bits, such " +
+          'as 106. It does not set the class.',
       }),
     ),
     receiveWindow: Type.Optional(

@@ -100,7 +100,7 @@ export const NEEDS = {
     commands: [script('virtual-machine.mjs')],
   },
   'rdma kernel': {
-    packages: { rdma: 'iproute2', '/usr/include/infiniband/verbs.h': 'libibverbs-dev' },
+    packages: { rdma: 'iproute2', '/etc/libibverbs.d/rxe.driver': 'ibverbs-providers' },
     commands: [script('virtual-machine.mjs kernel-rdma')],
   },
   'arm machine': {

@@ -106,9 +106,7 @@ pub fn plan_engine(config: EngineConfig, settings: NodeSettings) -> Result<NodeP
     let memory = MemoryShares::of(budget, recommended, config.drives.len(), cores, config.rdma_nics);
     let rdma_options = RdmaOptions {
         devices: config.rdma_devices.clone(),
-        queue_pair_bytes: memory.queue_pairs,
         endpoint_bytes: memory.rdma_endpoints,
-        traffic_class: settings.rdma_traffic_class.unwrap_or_default(),
     };
     let rdma = Rdma::new(&config.rdma, rdma_options)?;
     let epoch = config.layout.epoch;

@@ -14,14 +14,14 @@ const NAMES: [&CStr; 2] = [c"libfabric.so.1", c"libfabric.so"];
 const VERSION: u32 = (1 << 16) | 20;
 
 /// A library of the system, loaded for as long as the process lives.
-pub(crate) struct SharedLibrary {
+struct SharedLibrary {
     name: &'static CStr,
     handle: *mut c_void,
 }
 
 impl SharedLibrary {
     /// Loads the first one that is there.
-    pub(crate) fn load(names: &[&'static CStr]) -> Result<SharedLibrary, FabricError> {
+    fn load(names: &[&'static CStr]) -> Result<SharedLibrary, FabricError> {
         for name in names {
             // SAFETY: loading runs the constructors of a library of the system, which expect nothing of this process.
             let handle = unsafe { libc::dlopen(name.as_ptr(), libc::RTLD_NOW | libc::RTLD_LOCAL) };
@@ -34,7 +34,7 @@ impl SharedLibrary {
     }
 
     /// The address of a function.
-    pub(crate) fn find(&self, function: &CStr) -> Result<*mut c_void, FabricError> {
+    fn find(&self, function: &CStr) -> Result<*mut c_void, FabricError> {
         // SAFETY: the handle is valid, as the library is never unloaded.
         let address = unsafe { libc::dlsym(self.handle, function.as_ptr()) };
         if address.is_null() {

@@ -14,41 +14,7 @@ pub(crate) async fn aside<T: Send + 'static>(work: impl FnOnce() -> T + Send + '
         .map_err(|_| FabricError("the thread of the call ended early".to_owned()))
 }
 
-/// A value that is dropped on a separate thread.
-pub(crate) struct DroppedAside<T: Send + 'static>(Option<T>);
-
-impl<T: Send + 'static> DroppedAside<T> {
-    pub(crate) fn new(value: T) -> DroppedAside<T> {
-        DroppedAside(Some(value))
-    }
-
-    pub(crate) fn get(&self) -> &T {
-        match &self.0 {
-            Some(value) => value,
-            None => unreachable!("it is only taken by those who own it"),
-        }
-    }
-
-    pub(crate) fn get_mut(&mut self) -> &mut T {
-        match &mut self.0 {
-            Some(value) => value,
-            None => unreachable!("it is only taken by those who own it"),
-        }
-    }
-
-    pub(crate) fn take(mut self) -> T {
-        match self.0.take() {
-            Some(value) => value,
-            None => unreachable!("it is only taken by those who own it"),
-        }
-    }
-}
-
-impl<T: Send + 'static> Drop for DroppedAside<T> {
-    fn drop(&mut self) {
-        if let Some(value) = self.0.take() {
-            // Without a thread it is dropped here.
-            let _ = spawn_thread("rdma", move || drop(value));
-        }
-    }
+/// Drops a value on a separate thread, or here if none can be started.
+pub(crate) fn drop_aside(value: impl Send + 'static) {
+    let _ = spawn_thread("rdma", move || drop(value));
 }

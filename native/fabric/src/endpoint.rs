@@ -2,7 +2,7 @@
 
 use crate::abi::{self, AddressVector, CompletionError, CompletionQueue, Domain, Fabric, Object};
 use crate::api::Description;
-use crate::aside::DroppedAside;
+use crate::aside::drop_aside;
 use crate::devices::{Device, Use};
 use crate::error::FabricError;
 use crate::library::Library;
@@ -80,7 +80,7 @@ impl Endpoint {
     pub(crate) fn close_idle(self) {
         if self.device().is_nic() {
             let busy = self.library.busy();
-            drop(DroppedAside::new((self, busy)));
+            drop_aside((self, busy));
         }
     }
 

@@ -21,8 +21,6 @@
 //! devices.rs      network devices, and which of them are in use
 //! address.rs      addresses as the library has them
 //! aside.rs        blocking calls, on helper threads
-//! verbs.rs        connections that clients make themselves, by the verbs beneath
-//!   queue_pair.rs   what others see of them
 //! local_region.rs, region.rs   the traits for local and remote regions
 //! simulated.rs    the same for simulated nodes, NICs and connections
 //! decline.rs      why a node declines a client's token
@@ -51,7 +49,6 @@ mod pinned;
 mod pool;
 mod probe;
 mod provider;
-mod queue_pair;
 mod region;
 mod registrations;
 mod remotes;
@@ -59,7 +56,6 @@ mod shared;
 #[cfg(feature = "simulation")]
 mod simulated;
 mod transfers;
-mod verbs;
 mod wire;
 
 pub use decline::{DECLINED_HEADER, Decline, IF_TRUSTED_HEADER};
@@ -74,14 +70,10 @@ pub use owners::{Owner, Owners, Routes, kept_peers, receiving_endpoints};
 pub use pinned::{ENDPOINT_BYTES, PinnedMemory};
 pub use pool::{NoRegion, PooledRegion, RegionPath, RegionPool};
 pub use probe::{Probe, probe};
-pub use queue_pair::{
-    Arrival, Connecting, Connection, Direction, Gid, MakingPair, NoQueuePair, PairAddress, PairMemory, PairRequest, QueuePair, QueuePairs,
-};
 pub use region::{Opening, Region, Regions, RemoteRegion, TRANSFER_TIMEOUT, Unreachable};
 pub use shared::{CoreEndpoints, SharedEndpoints, SharedRegions};
 #[cfg(feature = "simulation")]
 pub use simulated::{
     SimConnectionCounts, SimEndpointCounts, SimHost, SimLocalRegion, SimMemory, SimRegions, SimTransferCounts, SimTransferFaults, SimWrite,
 };
-pub use verbs::Verbs;
 pub use wire::Wire;

@@ -94,19 +94,3 @@ pub trait Region {
     /// Reads `length` bytes from an offset.
     fn read(&self, offset: u64, length: usize) -> LocalBoxFuture<'static, Result<Bytes, FabricError>>;
 }
-
-/// Memory that was received whole.
-impl Region for Bytes {
-    fn write(&self, _offset: u64, _bytes: Bytes) -> LocalBoxFuture<'static, Result<(), FabricError>> {
-        Box::pin(ready(Err(FabricError("the memory region is read-only".to_owned()))))
-    }
-
-    fn read(&self, offset: u64, length: usize) -> LocalBoxFuture<'static, Result<Bytes, FabricError>> {
-        let start = usize::try_from(offset).unwrap_or(usize::MAX);
-        let end = start.saturating_add(length);
-        let read = (end <= self.len()).then(|| self.slice(start..end));
-        Box::pin(ready(
-            read.ok_or_else(|| FabricError(format!("the memory region has only {} bytes", self.len()))),
-        ))
-    }
-}

@@ -62,10 +62,7 @@ codes! {
     PreconditionFailed
     QuotaExceeded
     RDMANotSupported
-    RDMASessionConflict
     RDMATransferFailed
-    RDMATransferTimeout
-    RDMATransferTooLarge
     RequestHeaderSectionTooLarge
     RequestTimeTooSkewed
     RequestTimeout

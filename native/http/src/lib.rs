@@ -62,7 +62,6 @@ pub use request::encryption::read_encryption;
 pub use request::object_lock::read_lock;
 pub use request::version_id::read_version;
 pub use server::{Server, ServerOptions};
-pub use state::rdma_sessions::Sessions;
 pub use state::transfer_cores::TransferCores;
 pub use tables::{AccessLog, ErrorText, HeaderRule, Identity, Limits, Tables};
 pub use tls::{ClientTls, TlsOptions};

@@ -5,9 +5,9 @@
 //! has stored nothing. The client may reuse its memory once it has the reply, so the reply is sent only when no write can still arrive.
 
 mod download;
+pub(crate) mod foreign;
 mod negotiate;
 mod pieces;
-pub(crate) mod queue_pairs;
 mod token;
 pub(crate) mod transfer;
 mod upload;

@@ -200,16 +200,6 @@ impl<'r> Request<'r> {
         }
     }
 
-    /// The request that this one represents. `target` is its path-style path and query.
-    pub(crate) fn representing<'s>(&'s self, method: &'s str, target: &str, fields: Fields<'s>) -> Result<Request<'s>, Failure> {
-        let (path, query_text) = split_target(target)?;
-        let (address, mut query) = (Address::parse(path)?, Query::parse(query_text)?);
-        parameters::remove_ignored(method, &address, &mut query);
-        // No header makes it a copy.
-        let operation = route(method, &address, &query, &Fields::default())?;
-        Ok(self.derived(method, operation, (address, query), fields))
-    }
-
     /// The single read that an entry of this batch represents.
     pub(crate) fn for_entry<'s>(&'s self, method: &'s str, operation: Operation, entry: &Entry) -> Request<'s> {
         let address = Address {

@@ -20,12 +20,11 @@ use crate::metrics::counters::ServerCounters;
 use crate::objects::Objects;
 use crate::server::log_delivery::{deliver_rest, keep_delivering};
 use crate::state::ServerState;
-use crate::state::rdma_sessions::Sessions;
 use crate::state::transfer_cores::TransferCores;
 use crate::{Control, SlowRequest, Tables};
 use futures_util::FutureExt;
 use futures_util::future::{AbortHandle, LocalBoxFuture};
-use openlake_fabric::{QueuePairs, Regions};
+use openlake_fabric::Regions;
 use openlake_io::{Instant, Listener, Runtime};
 use openlake_object::{AddressCredits, LinkedStore, Stalls};
 use std::net::SocketAddr;
@@ -57,7 +56,6 @@ trait Port {
     fn set_regions(&self, regions: Rc<dyn Regions>);
     fn set_address_credits(&self, credits: Arc<AddressCredits>);
     fn set_stalls(&self, stalls: Arc<Stalls>);
-    fn set_queue_pairs(&self, pairs: Rc<dyn QueuePairs>, sessions: Arc<Sessions>);
     fn set_cores(&self, cores: (DigestCores, TransferCores), own: usize);
     fn counters(&self) -> ServerCounters;
     /// Accepts connections from one more listener.
@@ -86,9 +84,6 @@ impl<O: Objects> Port for ServerState<O> {
     }
     fn set_stalls(&self, stalls: Arc<Stalls>) {
         *self.stalls.borrow_mut() = stalls;
-    }
-    fn set_queue_pairs(&self, pairs: Rc<dyn QueuePairs>, sessions: Arc<Sessions>) {
-        *self.queue_pairs.borrow_mut() = (pairs, sessions);
     }
     fn set_cores(&self, (digests, transfers): (DigestCores, TransferCores), own: usize) {
         self.digester.join(&self.runtime, digests, own);
@@ -198,10 +193,6 @@ impl Server {
     /// After these stalls, writes are dropped if their clients have gone.
     pub fn set_stalls(&self, stalls: Arc<Stalls>) {
         self.port.set_stalls(stalls);
-    }
-    /// Enables transfers over queue pairs. `sessions` is shared by all cores.
-    pub fn set_queue_pairs(&self, pairs: Rc<dyn QueuePairs>, sessions: Arc<Sessions>) {
-        self.port.set_queue_pairs(pairs, sessions);
     }
     /// Lets the cores of a node share the hashing of large bodies, and direct transfers. This server runs on core `own`.
     pub fn set_cores(&self, cores: (DigestCores, TransferCores), own: usize) {

@@ -3,7 +3,6 @@
 pub(crate) mod bucket_policies;
 pub(crate) mod drain;
 pub(crate) mod parsed_settings;
-pub(crate) mod rdma_sessions;
 pub(crate) mod settings;
 pub(crate) mod signers;
 pub(crate) mod subjects;
@@ -19,13 +18,12 @@ use crate::metrics::counters::Counters;
 use crate::state::bucket_policies::KnownPolicies;
 use crate::state::drain::Drain;
 use crate::state::parsed_settings::ParsedSettings;
-use crate::state::rdma_sessions::Sessions;
 use crate::state::settings::Settings;
 use crate::state::signers::KnownSigners;
 use crate::state::subjects::Subjects;
 use crate::state::transfer_cores::TransferCores;
 use crate::transport::timer::{Timer, Timers};
-use openlake_fabric::{QueuePairs, Regions, Unreachable};
+use openlake_fabric::{Regions, Unreachable};
 use openlake_io::Runtime;
 use openlake_io::http_date::http_date;
 use openlake_object::{AddressCredits, LifecycleRules, Stalls};
@@ -68,8 +66,6 @@ pub(crate) struct ServerState<O> {
     pub address_credits: RefCell<Arc<AddressCredits>>,
     /// The same for all cores.
     pub stalls: RefCell<Arc<Stalls>>,
-    /// Makes queue pairs for clients that connect theirs, and what these are for.
-    pub queue_pairs: RefCell<(Rc<dyn QueuePairs>, Arc<Sessions>)>,
     /// The cache of bucket policies.
     pub policies: KnownPolicies,
     /// `None`: the bucket has no rules.
@@ -110,7 +106,6 @@ impl<O> ServerState<O> {
             regions: RefCell::new(Rc::new(no_rdma())),
             address_credits: RefCell::default(),
             stalls: RefCell::default(),
-            queue_pairs: RefCell::new((Rc::new(no_rdma()), Arc::default())),
             policies: KnownPolicies::default(),
             lifecycle_rules: ParsedSettings::new("lifecycle", LIFECYCLE_TIMEOUT),
             subjects: Subjects::new(runtime, load),

@@ -64,8 +64,6 @@ pub struct NodeSettings {
     /// `None`: sized automatically.
     #[serde(rename = "network.receive_window_bytes")]
     pub receive_window_bytes: Option<u64>,
-    #[serde(rename = "network.rdma_traffic_class")]
-    pub rdma_traffic_class: Option<u8>,
 }
 
 /// The values of `io.discard`.

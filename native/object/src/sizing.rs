@@ -20,9 +20,9 @@ pub fn choose_cores(available: usize, drives: usize) -> usize {
     own.min((drives * CORES_PER_DRIVE).clamp(FEWEST_CORES, MAX_CORES))
 }
 
-/// The memory for a core's cache of manifests, which it has beside that for bodies.
+/// The memory for a core's cache of manifests, which it has beside that for bodies: 1/80 of the budget.
 pub(crate) fn manifest_cache_bytes(body_bytes: usize) -> usize {
-    body_bytes / 8
+    body_bytes / 18
 }
 
 /// The parts of a node's memory budget, in bytes.
@@ -37,8 +37,6 @@ pub struct MemoryShares {
     pub core_bodies: u64,
     /// For the buffer pool, the arena and zero-copy sends, per core.
     pub core_kept_buffers: u64,
-    /// For the queue pairs of clients.
-    pub queue_pairs: u64,
     /// For the endpoints of libfabric on RDMA NICs. Each core can have at least one to send and one to receive.
     pub rdma_endpoints: u64,
 }
@@ -58,9 +56,8 @@ impl MemoryShares {
             drive_cache: (cache - lent) / drives,
             drive_index: (budget / 4 + lent) / drives,
             core_peers: (budget / 4 - ceded) / cores,
-            core_bodies: budget / 10 / cores,
+            core_bodies: budget / 40 * 9 / cores,
             core_kept_buffers: (budget / 16 / cores).min(MAX_BUFFER_BYTES),
-            queue_pairs: budget / 8,
             rdma_endpoints,
         }
     }
@@ -78,10 +75,19 @@ mod tests {
             let of_drives = (shares.drive_cache + shares.drive_index) * drives as u64;
             let manifests = manifest_cache_bytes(shares.core_bodies as usize) as u64;
             let of_cores = (shares.core_peers + shares.core_bodies + manifests + shares.core_kept_buffers) * cores as u64;
-            assert!(of_drives + of_cores + shares.queue_pairs + shares.rdma_endpoints <= budget);
+            assert!(of_drives + of_cores + shares.rdma_endpoints <= budget);
             assert_eq!(shares.drive_index, none.drive_index);
         }
         assert!(one.rdma_endpoints < rails.rdma_endpoints && one.drive_cache < none.drive_cache);
+    }
+
+    #[test]
+    fn bodies_get_what_the_other_shares_leave() {
+        let shares = MemoryShares::of(10 << 30, 0, 1, 16, 0);
+        let manifests = manifest_cache_bytes(shares.core_bodies as usize) as u64;
+        assert_eq!((shares.core_bodies >> 20, manifests >> 20), (144, 8));
+        let of_cores = (shares.core_peers + shares.core_bodies + manifests + shares.core_kept_buffers) * 16;
+        assert_eq!(shares.drive_cache + shares.drive_index + of_cores, 10 << 30);
     }
 
     #[test]

@@ -23,7 +23,7 @@ test('paused downloads do not block other clients, and resume where they stopped
   const [base] = await clusterConfigs(folder.path, { nodes: 1, drivesPerNode: 4 });
   assert.ok(base !== undefined);
   // The paused clients never time out. If they kept their memory, the node would have to close them, and they could not resume.
-  const config = withoutTimeouts({ ...base, io: { ...base.io, memory_bytes: 256 * 1024 ** 2 } });
+  const config = withoutTimeouts({ ...base, io: { ...base.io, memory_bytes: 112 * 1024 ** 2 } });
   await using node = new NodeProcess(folder.path, config);
   await node.ready();
   const client = clientOf(config, { maxAttempts: 1 });

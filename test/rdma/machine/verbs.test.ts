@@ -1,19 +1,16 @@
-/** S3 over RDMA with Soft-RoCE in a virtual machine: with libfabric memory regions, and with client queue pairs. */
+/** S3 over RDMA with Soft-RoCE in a virtual machine. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { CreateBucketCommand, GetObjectCommand, HeadObjectCommand, PutObjectCommand, type S3Client } from '@aws-sdk/client-s3';
+import { CreateBucketCommand, GetObjectCommand, PutObjectCommand, type S3Client } from '@aws-sdk/client-s3';
 import type { InfoView } from '../../../node/admin/schemas.ts';
 import type { NodeConfig } from '../../../node/config/schema.ts';
 import { scratchFolder } from '../../drive/torture.ts';
 import { clientOf, clusterConfigs } from '../../node/engine/node-process.ts';
 import { patternByte } from '../programs.ts';
 import { bootRdmaMachine, CLIENT_SETTINGS, type Program, type RdmaMachine } from './machine.ts';
-import { PairClient, patternSum } from './pair-client.ts';
 
 const BYTES = 1_000_000;
 
-const QUEUE_PAIR_CLASS = 106;
 const HOST_CLASS = 98;
 /** Sets the class of libfabric's connections, as docs/operating/rdma.md, "Traffic class" instructs. */
 const SET_HOST_CLASS = `
@@ -32,7 +29,7 @@ before(async () => {
   // Nor must the endpoints for other nodes, which are open from the start.
   const config: NodeConfig = {
     ...lone,
-    network: { rdma: 'required', rdma_devices: ['rxa'], rdma_links: 'off', rdma_traffic_class: QUEUE_PAIR_CLASS },
+    network: { rdma: 'required', rdma_devices: ['rxa'], rdma_links: 'off' },
   };
   const programs: readonly Program[] = [
     { source: 'class-program.c', libraries: [], start: '/bin/class-program > /dev/ttyS1 &' },
@@ -40,12 +37,6 @@ before(async () => {
       source: '../window-program.c',
       libraries: ['fabric', 'pthread'],
       start: `${CLIENT_SETTINGS} /bin/window-program 'verbs;ofi_rxm' 10.0.0.2 rxm.1 ${BYTES} > /dev/ttyS1 || echo 'there is no window' &`,
-    },
-    {
-      source: 'pair-program.c',
-      libraries: ['ibverbs'],
-      // It is restarted when a test has killed it.
-      start: '(while /bin/pair-program rxb; do true; done) < /dev/ttyS1 > /dev/ttyS1 &',
     },
   ];
   machine = await bootRdmaMachine(scratch.folder, programs, { config, start: SET_HOST_CLASS });
@@ -74,9 +65,9 @@ async function withToken<T>(token: string, send: () => Promise<T>): Promise<T> {
   }
 }
 
-/** The traffic class of the node's first write on the cable, after the place `from` of the machine's output. */
-async function trafficClass(from: number): Promise<number> {
-  return Number((await machine.printed(/^class 10\.0\.0\.1 (\d+)\n/m, from))[1]);
+/** The traffic class of the node's first write on the cable. */
+async function trafficClass(): Promise<number> {
+  return Number((await machine.printed(/^class 10\.0\.0\.1 (\d+)\n/m))[1]);
 }
 
 /** The content of an object, over HTTP. */
@@ -94,7 +85,7 @@ test('objects are transferred over RoCE from and into a memory region', async ()
   const moved = await withToken(target, () => client.send(new GetObjectCommand({ Bucket: 'bucket', Key: 'window' })));
   assert.equal(moved.ContentLength, 0, 'the bytes went into the window');
   await machine.printed(/^whole$/m);
-  assert.equal(await trafficClass(0), HOST_CLASS);
+  assert.equal(await trafficClass(), HOST_CLASS);
   const { listen, secrets } = machine.config;
   const answer = await fetch(`http://${listen.admin}/v1/info`, { headers: { authorization: `Bearer ${secrets.admin_token}` } });
   const { rdma } = (await answer.json()) as InfoView;
@@ -106,47 +97,4 @@ test('objects are transferred over RoCE from and into a memory region', async ()
     { interface: 'va', mtuBytes: 9000 },
     { interface: 'vb', mtuBytes: 9000 },
   ]);
-});
-
-test('a client with a queue pair stores an object and reads a range of it', async () => {
-  const pairs = new PairClient(machine);
-  const put = await pairs.prepare('PUT', { bytes: BYTES });
-  assert.equal(put.reply.status, 200, put.reply.body.toString());
-  const [stored] = await Promise.all([put.ready(), put.write()]);
-  assert.deepEqual([stored.status, stored.headers['x-amz-rdma-bytes-transferred']], [200, String(BYTES)], stored.body.toString());
-  const content = await contentOf('pair');
-  assert.ok(content.length === BYTES && content.every((byte, index) => byte === patternByte(index)));
-
-  const get = await pairs.prepare('GET', { bytes: 700_000, offset: 200_001 });
-  const from = machine.length();
-  const reading = get.ready();
-  // hipObject expects the bytes only when it has sent the request, so the node may be too early.
-  await sleep(200);
-  assert.deepEqual(await get.arrival(), { cookie: get.cookie, sum: patternSum(200_001, 700_000) });
-  const read = await reading;
-  assert.equal(read.status, 200, read.body.toString());
-  assert.equal(await trafficClass(from), QUEUE_PAIR_CLASS);
-});
-
-test('client errors are distinguished, and affect no other transfer', async () => {
-  const pairs = new PairClient(machine);
-  const wrong = await pairs.prepare('PUT', { bytes: 1000, key: 'wrong' });
-  assert.equal((await wrong.ready({ 'x-amz-rdma-cookie': '00000001' })).status, 403, 'the session is not its own');
-  const [refused] = await Promise.all([wrong.ready(), wrong.write(wrong.cookie + 1)]);
-  assert.deepEqual([refused.status, refused.code], [500, 'RDMATransferFailed']);
-
-  const silent = await pairs.prepare('PUT', { bytes: 1000, key: 'wrong' });
-  const waiting = silent.ready();
-  assert.equal((await silent.cancel()).status, 204);
-  assert.equal((await waiting).code, 'RDMASessionConflict');
-
-  // Killed between the two requests, while the node still holds its session.
-  const killed = await pairs.prepare('GET', { bytes: 1000 });
-  pairs.kill();
-  assert.equal((await killed.ready()).code, 'RDMATransferFailed');
-  await assert.rejects(client.send(new HeadObjectCommand({ Bucket: 'bucket', Key: 'wrong' })), { name: 'NotFound' });
-
-  const next = await pairs.prepare('GET', { bytes: 1000 });
-  const [read, arrived] = await Promise.all([next.ready(), next.arrival()]);
-  assert.deepEqual([read.status, arrived.sum], [200, patternSum(0, 1000)]);
 });

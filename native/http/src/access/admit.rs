@@ -89,14 +89,6 @@ async fn charge_bucket<O: Objects>(state: &ServerState<O>, request: &Request<'_>
     Ok(())
 }
 
-/// Counts an authorized transfer that an earlier request has prepared.
-pub(crate) async fn attribute_transfer<O: Objects>(state: &ServerState<O>, request: &Request<'_>, input: &Input) {
-    if let Some(direction) = direction_of(request.operation) {
-        let bucket = bucket_of(state, request).await;
-        input.meter.attribute(user_of(state, &request.caller), bucket, direction);
-    }
-}
-
 fn user_of<O>(state: &ServerState<O>, caller: &Caller) -> Rc<Subject> {
     match caller {
         Caller::Owner => state.subjects.root.clone(),

@@ -137,17 +137,6 @@ impl Meter {
         (!is_admitted).then(|| bucket.refusal(Unit::Requests))
     }
 
-    /// Counts the request without any limit, because an earlier step of its transfer was admitted.
-    pub fn attribute(&self, user: Rc<Subject>, bucket: Option<Rc<Subject>>, direction: Direction) {
-        let mut request = self.request.borrow_mut();
-        (request.user, request.bucket, request.direction) = (Some(user), bucket, Some(direction));
-    }
-
-    /// The request counts for nobody.
-    pub fn forget(&self) {
-        self.request.take();
-    }
-
     /// Whether the request's bytes must pass through this node, where they can be paced.
     pub fn limits_bytes(&self) -> bool {
         self.request.borrow().limiting(Unit::Bytes).next().is_some()

@@ -12,7 +12,6 @@ pub(crate) fn operation_name(kind: RequestKind, method: &str, query: &str, names
         RequestKind::CopyObject => ("COPY", "OBJECT"),
         RequestKind::UploadPartCopy => ("COPY", "PART"),
         RequestKind::Refused if is_copy => ("COPY", if has("uploadId") { "PART" } else { "OBJECT" }),
-        // A transfer over queue pairs has another method than its operation.
         RequestKind::GetObject => ("GET", "OBJECT"),
         RequestKind::PutObject => ("PUT", "OBJECT"),
         RequestKind::UploadPart => ("PUT", "PART"),

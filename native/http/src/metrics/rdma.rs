@@ -85,8 +85,6 @@ impl RdmaMetrics {
         let reason = match outcome {
             Ok(reply) => match value_of(&reply.lines, "x-amz-rdma-reply").as_deref() {
                 None => return,
-                // A queue pair was only prepared.
-                Some(reply) if reply.contains(':') => return,
                 Some("501") => value_of(&reply.lines, "x-amz-rdma-detail"),
                 Some(_) => {
                     self.0.borrow_mut().counters.moved += 1;
@@ -100,28 +98,6 @@ impl RdmaMetrics {
             Err(_) => return,
         };
         self.0.borrow_mut().give_up(reason.unwrap_or_default());
-    }
-
-    /// Counts the end of a transfer over queue pairs. `is_read`: the client read an object.
-    pub(crate) fn count_transfer<R>(&self, is_read: bool, outcome: &Result<Reply<R>, Failure>) {
-        let mut state = self.0.borrow_mut();
-        match outcome {
-            Ok(reply) => {
-                let bytes = value_of(&reply.lines, "x-amz-rdma-bytes-transferred").and_then(|bytes| bytes.parse::<u64>().ok());
-                let counters = &mut state.counters;
-                counters.moved += 1;
-                *if is_read {
-                    &mut counters.written_bytes
-                } else {
-                    &mut counters.read_bytes
-                } += bytes.unwrap_or_default();
-            }
-            Err(failure) if [code::RDMATransferFailed, code::RDMATransferTimeout].contains(&failure.code) => {
-                state.broken += 1;
-                state.give_up(failure.message.clone());
-            }
-            Err(_) => {}
-        }
     }
 
     pub(crate) fn snapshot(&self) -> RdmaCounters {
@@ -277,9 +253,8 @@ mod tests {
             reply_with(&[("x-amz-rdma-reply", "206")]),
             reply_with(&[("x-amz-rdma-reply", "501"), no_nic]),
             Err(declined),
-            // A HEAD, an object that is not there, and a queue pair that is prepared.
+            // A HEAD, and an object that is not there.
             reply_with(&[]),
-            reply_with(&[("x-amz-rdma-reply", "200:01")]),
             Err(Failure::plain(code::NoSuchKey)),
         ];
         outcomes.iter().for_each(|outcome| metrics.count(outcome));
@@ -291,14 +266,6 @@ mod tests {
         }
         let seen = metrics.snapshot();
         assert_eq!((seen.moved, seen.declined, seen.failed), (1, 102, 0));
-        let transfers = RdmaMetrics::default();
-        transfers.count_transfer(true, &reply_with(&[("x-amz-rdma-bytes-transferred", "5")]));
-        transfers.count_transfer::<()>(false, &Err(Failure::new(code::RDMATransferFailed, "it broke")));
-        let counted = transfers.snapshot();
-        assert_eq!(
-            (counted.moved, counted.failed, counted.declined, counted.written_bytes),
-            (1, 1, 0, 5)
-        );
         assert_eq!((seen.reasons.get("no card"), seen.reasons.len()), (Some(&2), REASONS));
         let mut sum = seen.clone();
         sum.merge(seen);

@@ -3,7 +3,7 @@
 use crate::access::authorize::authorize;
 use crate::errors::{Failure, code};
 use crate::objects::Objects;
-use crate::rdma::queue_pairs::headers::UNSUPPORTED;
+use crate::rdma::foreign::UNSUPPORTED;
 use crate::rdma::token::{Token, names_queue_pair};
 use crate::request::{RDMA_TOKEN, Request};
 use crate::state::ServerState;
@@ -45,14 +45,14 @@ impl Accepted {
 }
 
 /// Why a transfer is declined that only TLS would allow.
-pub(crate) const NEEDS_TLS: &str = "a policy requires TLS for this request, and RDMA transfers are not encrypted";
+const NEEDS_TLS: &str = "a policy requires TLS for this request, and RDMA transfers are not encrypted";
 /// Why a transfer under a rate limit is declined.
-pub(crate) const RATE_LIMITED: &str = "the user or the bucket has a limit of bytes per second, and RDMA transfers are not paced";
+const RATE_LIMITED: &str = "the user or the bucket has a limit of bytes per second, and RDMA transfers are not paced";
 /// Why a transfer to another network is declined.
-pub(crate) const OTHER_NETWORK: &str = "the client's RDMA address is not in network.rdma_client_networks";
+const OTHER_NETWORK: &str = "the client's RDMA address is not in network.rdma_client_networks";
 
 /// Whether a request that was authorized is allowed only because its connection has TLS.
-pub(crate) async fn needs_tls<O: Objects>(state: &ServerState<O>, request: &Request<'_>, client: Client) -> Result<bool, Failure> {
+async fn needs_tls<O: Objects>(state: &ServerState<O>, request: &Request<'_>, client: Client) -> Result<bool, Failure> {
     if !client.is_secured {
         return Ok(false);
     }

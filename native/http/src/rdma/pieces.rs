@@ -31,21 +31,7 @@ impl<R: ObjectReader> Pieces<R> {
         }
     }
 
-    /// The next piece, which is not empty, and where it begins; `None` at the end.
-    pub(crate) async fn next(&mut self) -> Result<Option<(u64, Bytes)>, Failure> {
-        let mut piece = std::mem::take(&mut self.first);
-        while piece.is_empty() && self.taken < self.length {
-            piece = match &mut self.reader {
-                Some(reader) => reader.next().await.transpose()?.ok_or_else(|| self.ended_early())?,
-                None => return Err(self.ended_early()),
-            };
-        }
-        let start = self.taken;
-        self.taken += piece.len() as u64;
-        Ok((!piece.is_empty()).then_some((start, piece)))
-    }
-
-    /// Like `next`, with the piece delivered directly to the client's region if possible.
+    /// The next piece, which is not empty, and where it begins; `None` at the end. It is delivered directly to the client's region if possible.
     pub(crate) async fn next_into(&mut self, region: &Rc<ClientRegion>) -> Result<Option<(u64, Piece)>, Failure> {
         let start = self.taken;
         let mut piece = Piece::Bytes(std::mem::take(&mut self.first));

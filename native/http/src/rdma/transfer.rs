@@ -5,7 +5,7 @@ use crate::message::reply::Reply;
 use crate::objects::Objects;
 use crate::rdma::download::download;
 use crate::rdma::negotiate::{MOVED, Proposal, REPLY, negotiate, refusal, token_of};
-use crate::rdma::upload::{Source, payload, store};
+use crate::rdma::upload::{payload, store};
 use crate::request::Request;
 use crate::request::route::Operation;
 use crate::state::ServerState;
@@ -31,8 +31,8 @@ pub(crate) async fn transfer<O: Objects>(
         match negotiate(state, request, input, token).await? {
             Proposal::Accepted(accepted) => {
                 let client = opened.get_or_init(|| accepted.client(&state.runtime)).clone();
-                let source = Source::of_client(client, accepted.remote.length);
-                payload(request, input, source, limit, &state.digester).inspect(|body| length.set(body.length()))
+                let region = (client, accepted.remote.length);
+                payload(request, input, region, limit, &state.digester).inspect(|body| length.set(body.length()))
             }
             Proposal::Declined(decline, reason) => {
                 let declined = Failure::plain(code::RDMANotSupported).with_element("Detail", reason);

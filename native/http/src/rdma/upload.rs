@@ -16,47 +16,12 @@ use crate::request::payload::refuse_above;
 use crate::request::route::Operation;
 use crate::state::ServerState;
 use crate::transport::input::Input;
-use bytes::Bytes;
-use futures_util::future::LocalBoxFuture;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use openlake_checksum::{Hasher, sha256::Sha256};
-use openlake_fabric::{FabricError, Region};
 use openlake_object::{BodyError, ClientRegion};
 use std::rc::Rc;
 
-/// The size of the pieces of a body that was received whole.
-const PIECE_BYTES: usize = 512 * 1024;
 const READS_IN_FLIGHT: usize = 4;
-
-type Reading = LocalBoxFuture<'static, Result<Bytes, FabricError>>;
-
-/// The memory that holds the body of an upload.
-pub(crate) struct Source {
-    /// Reads a length at an offset.
-    read: Box<dyn Fn(u64, usize) -> Reading>,
-    read_bytes: usize,
-    room: u64,
-}
-
-impl Source {
-    /// A client's region of `room` bytes, which is read within its credit.
-    pub(crate) fn of_client(client: Rc<ClientRegion>, room: u64) -> Source {
-        Source {
-            read_bytes: client.transfer_bytes(),
-            read: Box::new(move |offset, length| client.read(offset, length)),
-            room,
-        }
-    }
-
-    /// Bytes that a client has written into this node's memory.
-    pub(crate) fn received(bytes: Bytes) -> Source {
-        Source {
-            read_bytes: PIECE_BYTES,
-            room: bytes.len() as u64,
-            read: Box::new(move |offset, length| Region::read(&bytes, offset, length)),
-        }
-    }
-}
 
 /// Runs the request's operation with this body.
 pub(crate) async fn store<'c, O: Objects>(
@@ -70,11 +35,11 @@ pub(crate) async fn store<'c, O: Objects>(
     }
 }
 
-/// The body of an upload.
+/// The body of an upload, which is read from the client's region of `room` bytes within its credit.
 pub(crate) fn payload<'c>(
     request: &Request<'_>,
     input: &'c mut Input,
-    Source { read, read_bytes, room }: Source,
+    (client, room): (Rc<ClientRegion>, u64),
     limit: u64,
     digester: &Digester,
 ) -> Result<Payload<'c>, Failure> {
@@ -93,7 +58,8 @@ pub(crate) fn payload<'c>(
         return Err(Failure::plain(code::InvalidRDMAToken).with_element("Detail", detail));
     }
     let expected = expected_in_region(ExpectedDigests::read(&request.fields, request.payload_hash)?);
-    let read = move |offset: u64| read(offset, (length - offset).min(read_bytes as u64) as usize);
+    let read_bytes = client.transfer_bytes();
+    let read = move |offset: u64| client.read(offset, (length - offset).min(read_bytes as u64) as usize);
     let reads = stream::iter((0..length).step_by(read_bytes)).map(read).buffered(READS_IN_FLIGHT);
     let source = reads.map_err(|error| BodyError {
         elements: vec![("Detail", error.to_string())],

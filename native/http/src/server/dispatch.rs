@@ -26,7 +26,7 @@ use crate::operations::query_api::ask_by_query;
 use crate::operations::upload_part::upload_part;
 use crate::operations::upload_part_copy::upload_part_copy;
 use crate::operations::website::{Visitor, visit};
-use crate::rdma::queue_pairs::{self, Step};
+use crate::rdma::foreign::decline_protocol;
 use crate::rdma::transfer::transfer;
 use crate::request::attributes;
 use crate::request::caller::Caller;
@@ -77,8 +77,8 @@ async fn operate_signed<'r, O: Objects>(
     if let Some(bucket) = form_target(settings, head) {
         return (RequestKind::PostObject, post_object(state, settings, head, id, bucket, input).await);
     }
-    if let Some(step) = Step::of(settings, head) {
-        return queue_pairs::serve(state, settings, head, id, step, input).await;
+    if let Some(failure) = decline_protocol(settings, head) {
+        return (RequestKind::Refused, Err(failure));
     }
     let now_seconds = state.runtime.wall_ms() / 1000;
     if is_query(head) {

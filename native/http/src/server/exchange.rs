@@ -16,7 +16,6 @@ use crate::operations::batch::get_objects::Batch;
 use crate::operations::console_origin::{console_origin, console_preflight, expose_to_console};
 use crate::operations::error_page::error_page;
 use crate::operations::query_refusal::query_refusal;
-use crate::rdma::queue_pairs::Step;
 use crate::request::RDMA_TOKEN;
 use crate::server::abort::cause_of;
 use crate::server::dispatch::operate;
@@ -104,8 +103,7 @@ pub(super) async fn serve_request<O: Objects>(
         let answer = pin!(answer(state, &settings, &head, id, input, excess, &mut batch));
         account.run(on_behalf_of(writer, answer)).await
     };
-    // A transfer over queue pairs is counted where it ends.
-    if head.header(RDMA_TOKEN).is_some() && Step::of(&settings, &head) != Some(Step::Ready) {
+    if head.header(RDMA_TOKEN).is_some() {
         state.counters.rdma.count(&outcome);
     }
     let mut close = excess || !head.keep_alive || state.drain.leaving.get();

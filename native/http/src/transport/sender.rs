@@ -14,7 +14,7 @@ pub(crate) struct Sender {
     /// `SigV2` or `SigV4`, and where the signature is, as S3's logs name them; empty without a signature.
     pub signature_version: &'static str,
     pub authentication: &'static str,
-    /// The object of a form or of a transfer over queue pairs.
+    /// The object of a form.
     pub object: Option<NamedObject>,
     pub copy_source: Option<NamedObject>,
 }

@@ -87,3 +87,25 @@ fn a_client_that_relies_on_trust_is_served_only_while_its_network_is_trusted() {
         }
     });
 }
+
+#[test]
+fn clients_with_queue_pairs_are_sent_to_http() {
+    with_server(async |world: World| {
+        for step in ["prepare", "ready", "cancel"] {
+            let signed = Ask::new("POST", &format!("/.hipobj-rc/{step}")).header("x-amz-rdma-protocol", "hipobj-rc-v2");
+            let answer = world.ask(signed).await;
+            assert_eq!(answer.error(), (501, "RDMANotSupported".to_owned()), "{step}");
+            assert_eq!(answer.header("x-amz-rdma-protocol-status"), Some("unsupported"), "{step}");
+            assert_eq!(answer.header("x-amz-rdma-protocol"), Some("hipobj-rc-v2"), "{step}");
+        }
+        // Without a signature, and on one connection, which the client goes on to use for HTTP.
+        let mut client = world.client().await;
+        for path in ["/.hipobj-rc/prepare", "/.s3rdma-rc/connect", "/.s3rdma-rc/disconnect"] {
+            let request = format!("POST {path} HTTP/1.1\r\nhost: localhost\r\ncontent-length: 0\r\n\r\n");
+            client.send(request).await;
+            let answer = client.read(false).await;
+            let marker = answer.header("x-amz-rdma-protocol-status");
+            assert_eq!((answer.status, marker), (501, Some("unsupported")), "{path}");
+        }
+    });
+}

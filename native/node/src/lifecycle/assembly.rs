@@ -124,8 +124,6 @@ fn assemble(core: usize, runtime: &Runtime, node: &Arc<Node>, assembly: &Assembl
     server.set_regions(regions);
     server.set_address_credits(node.address_credits.clone());
     server.set_cores((node.digest_cores.clone(), node.transfer_cores.clone()), core);
-    let (pairs, sessions) = plan.rdma.queue_pairs();
-    server.set_queue_pairs(pairs, sessions);
     if let Some(address) = plan.listen_s3_also {
         let listening = server.listen_also(address);
         listening.map_err(|error| format!("cannot serve S3 on {address}: {error}"))?;

@@ -1,11 +1,7 @@
 //! Whether this node uses RDMA, and why not.
 
 use futures_util::future::LocalBoxFuture;
-use openlake_fabric::{
-    CoreEndpoints, Device, Fabric, FabricError, Library, Opening, PinnedMemory, QueuePairs, RemoteRegion, Routes, Unreachable, Verbs,
-    kept_peers,
-};
-use openlake_http::Sessions;
+use openlake_fabric::{CoreEndpoints, Device, Fabric, FabricError, Library, Opening, PinnedMemory, RemoteRegion, Routes, kept_peers};
 use openlake_io::{Instant, Runtime, spawn_thread};
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -30,12 +26,8 @@ pub struct Rdma(Arc<State>);
 pub struct RdmaOptions {
     /// Devices that may be used; none: any.
     pub devices: Vec<String>,
-    /// Memory for all queue pairs of clients.
-    pub queue_pair_bytes: u64,
     /// Pinned memory for all endpoints of libfabric.
     pub endpoint_bytes: u64,
-    /// Marks the packets of queue pairs. libfabric has no way to set it, and uses the default of the RDMA connection manager.
-    pub traffic_class: u8,
 }
 
 struct State {
@@ -45,9 +37,6 @@ struct State {
     options: RdmaOptions,
     /// Whether an RDMA NIC is required.
     is_required: bool,
-    /// For clients that connect queue pairs themselves; `None`: switched off. It loads another library, when the first of them comes.
-    verbs: Option<Verbs>,
-    sessions: Arc<Sessions>,
 }
 
 impl Rdma {
@@ -56,8 +45,6 @@ impl Rdma {
         let rdma = Rdma(Arc::new(State {
             loaded: OnceLock::new(),
             is_asked_for: AtomicBool::new(false),
-            verbs: (wanted != "off").then(|| Verbs::new(options.devices.clone(), options.queue_pair_bytes, options.traffic_class)),
-            sessions: Arc::default(),
             options,
             is_required: wanted == "required",
         }));
@@ -83,15 +70,6 @@ impl Rdma {
             rdma: self.clone(),
             fabric: OnceCell::new(),
         })
-    }
-
-    /// What makes queue pairs for clients, and the sessions that these are for. All cores have the same.
-    pub(crate) fn queue_pairs(&self) -> (Rc<dyn QueuePairs>, Arc<Sessions>) {
-        let pairs: Rc<dyn QueuePairs> = match &self.0.verbs {
-            Some(verbs) => Rc::new(verbs.clone()),
-            None => Rc::new(Unreachable(SWITCHED_OFF.to_owned())),
-        };
-        (pairs, self.0.sessions.clone())
     }
 
     /// The devices that may be used; none: any.
@@ -133,15 +111,12 @@ impl Rdma {
         }
     }
 
-    /// Waits for the threads that load or call a library: a process must not end meanwhile.
+    /// Waits for the threads that load or call the library: a process must not end meanwhile.
     pub(crate) fn settle(&self) {
         if self.0.is_asked_for.load(Ordering::Relaxed)
             && let Ok(library) = self.0.loaded.wait()
         {
             library.settle();
-        }
-        if let Some(verbs) = &self.0.verbs {
-            verbs.settle();
         }
     }
 
@@ -217,21 +192,12 @@ impl CoreEndpoints for LazyFabric {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use futures_util::FutureExt;
-    use openlake_fabric::{Direction, NoQueuePair, PairRequest};
 
     #[test]
     fn what_is_switched_off_is_never_loaded() {
         let rdma = Rdma::new("off", RdmaOptions::default()).expect("it is valid");
-        let wish = PairRequest {
-            user: "anna".to_owned(),
-            peer: None,
-            direction: Direction::ToPeer,
-            bytes: 1,
-            first_packet: 1,
-        };
-        let made = rdma.queue_pairs().0.make(wish).now_or_never().expect("no library is looked for");
-        assert_eq!(made.map(drop), Err(NoQueuePair::Unsupported(SWITCHED_OFF.to_owned())));
+        assert!(!rdma.is_loaded());
+        assert_eq!(rdma.reason(), SWITCHED_OFF);
         rdma.settle();
     }
 }

@@ -102,11 +102,15 @@ test('TCP uses the storage network once it is named', () => {
   assert.deepEqual(named, { path: "TCP uses each node's address in 10.2.0.0/16, or its InternalIP where that is out of reach" });
 });
 
-test('the default budget is too small for 64 nodes with 8 drives, and the warning names the value', () => {
+test('the default budget is too small for 64 nodes with 8 drives and RDMA, and the warning names the value', () => {
   const drives = { directories: { parent: '/mnt', names: ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'] } };
   const pool = { nodes: { count: 64 }, drives, erasure: { setSize: 16, parity: 4 } };
   const last = (fields: object): string | undefined => forecastLines(forecastFor(sample(fields, pool))).at(-1);
-  assert.equal(last({}), 'warning: spec.io.memory is too small for the request bodies of 16 cores with 12 + 4 shards: set it to 12Gi');
+  assert.equal(
+    last({ io: { memory: '4Gi' } }),
+    'warning: spec.io.memory is too small for the request bodies of 16 cores with 12 + 4 shards: set it to 6Gi',
+  );
+  assert.match(last({}) ?? '', /^memory: 8Gi is enough/);
   assert.match(last(NICS) ?? '', /16 cores with 63 other nodes: set it to 16Gi$/);
   assert.match(last({ ...NICS, io: { memory: '16Gi' } }) ?? '', /^memory: 16Gi is enough/);
 });

@@ -21,17 +21,6 @@ impl Input {
         Ok(socket.clone())
     }
 
-    /// Waits until the client has closed the connection. What else it sends is lost, so the connection ends with the reply.
-    pub(crate) async fn end(&mut self) {
-        self.body = BodyState::Failed;
-        loop {
-            match self.stream.receive(AlignedBuffer::with_stale_capacity(4096)).await {
-                Ok((_, length)) if length > 0 => {}
-                _ => return,
-            }
-        }
-    }
-
     /// Sends TLS `close_notify`, so that the client can distinguish the close from a broken connection.
     pub(crate) async fn end_session(&self) {
         if self.is_secured() {
