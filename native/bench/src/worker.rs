@@ -8,8 +8,9 @@ use crate::client::Call;
 use crate::content;
 use crate::options::BenchOptions;
 use crate::plan::KeyRecord;
-use crate::worker::caller::{Caller, Shared, escape};
+use crate::worker::caller::{Caller, Shared};
 use bytes::Bytes;
+use openlake_codec::uri::encode_value;
 use openlake_fabric::Offers;
 use openlake_io::Runtime;
 use std::rc::Rc;
@@ -224,8 +225,8 @@ impl Worker {
         let delimiter = if self.options.keys_per_folder > 0 { "delimiter=%2F&" } else { "" };
         let query = format!(
             "{delimiter}list-type=2&max-keys=1000&prefix={}&start-after={}",
-            escape(&self.options.prefix),
-            escape(&start)
+            encode_value(&self.options.prefix),
+            encode_value(&start)
         );
         let path = format!("/{}", self.options.bucket);
         let outcome = self.caller.call("list", Call::new("GET", &path, &query)).await;
@@ -237,7 +238,7 @@ impl Worker {
         }
         // A list after a key that certainly exists must contain it.
         if self.options.verify && self.keys[index].is_present() {
-            let query = format!("list-type=2&max-keys=1&prefix={}", escape(&start));
+            let query = format!("list-type=2&max-keys=1&prefix={}", encode_value(&start));
             let outcome = self.caller.call("list", Call::new("GET", &path, &query)).await;
             if let Ok(reply) = outcome.reply
                 && reply.status == 200

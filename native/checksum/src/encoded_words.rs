@@ -1,7 +1,7 @@
 //! Non-ASCII header values as RFC 2047 encoded words: `=?UTF-8?B?w4Q=?=` is `Ä`.
 
 use crate::base64::{decode as from_base64, encode as base64};
-use crate::hex::hex_digit;
+use crate::hex::from_hex;
 use std::borrow::Cow;
 
 /// Text as ASCII alone.
@@ -50,7 +50,7 @@ fn from_quoted(text: &[u8]) -> Option<Vec<u8>> {
     let mut rest = text.iter();
     while let Some(byte) = rest.next() {
         bytes.push(match byte {
-            b'=' => hex_digit(*rest.next()?)? << 4 | hex_digit(*rest.next()?)?,
+            b'=' => u8::from_be_bytes(from_hex(str::from_utf8(&[*rest.next()?, *rest.next()?]).ok()?)?),
             b'_' => b' ',
             other => *other,
         });

@@ -31,7 +31,7 @@ pub use combine::{combine, combine_crc32, combine_crc32c};
 pub use cpu::{Instructions, allows, leave_out};
 pub use crc32::{Crc32, Crc32c};
 pub use crc64::{Crc64, crc64, crc64_seeded};
-pub use hex::{from_hex, hex, hex_digit, hex_pair, vec_from_hex};
+pub use hex::{from_hex, hex, vec_from_hex};
 pub use lanes::chunks::ChunkDigests;
 pub use lanes::offload::DigestWorker;
 pub use lanes::stream::LaneDigests;

@@ -1,9 +1,7 @@
 //! Percent-encoding as Signature Version 4 requires it: everything but the unreserved characters of RFC 3986.
 
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-
-const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
-const RESERVED_IN_PATHS: &AsciiSet = &RESERVED.remove(b'/');
+use openlake_io::percent::{RESERVED, RESERVED_IN_PATHS};
+use percent_encoding::utf8_percent_encode;
 
 pub fn encode_value(text: &str) -> String {
     utf8_percent_encode(text, RESERVED).to_string()

@@ -30,7 +30,7 @@ pub struct RemoteRegion {
 impl RemoteRegion {
     /// The value of `x-amz-rdma-token` for this region.
     pub fn token(&self) -> String {
-        let name: String = self.endpoint.iter().map(|byte| format!("{byte:02x}")).collect();
+        let name = const_hex::encode(&self.endpoint);
         format!(
             "{:x}:{:x}:ofi1:{}:{name}:{:x}",
             self.address,

@@ -14,7 +14,7 @@
 //!
 //! [`utc_date`] is the calendar, and [`line_format`] decodes stored settings. [`blocking`] serves the client library, which has no runtime.
 //! [`ReceiveWindow`] sizes the traffic to a network port, for nodes and clients. [`chunked`] and [`http_date`] are the syntax that the
-//! HTTP server shares with the client for remotes. [`Notify`] wakes the tasks of one core.
+//! HTTP server shares with the client for remotes, like [`percent`]. [`Notify`] wakes the tasks of one core.
 
 pub mod blocking;
 pub mod chunked;
@@ -23,6 +23,7 @@ pub mod http_date;
 pub mod line_format;
 mod memory;
 mod notify;
+pub mod percent;
 mod poll;
 mod process;
 mod receive_window;

@@ -20,13 +20,7 @@ pub fn get<'t>(text: &'t str, keyword: &str) -> Option<&'t str> {
 
 /// Decodes a raw value. Returns `None` if it has a malformed escape or does not decode to UTF-8.
 pub fn try_unescape(value: &str) -> Option<String> {
-    let mut pieces = value.split('%');
-    let mut bytes = pieces.next()?.as_bytes().to_vec();
-    for piece in pieces {
-        bytes.push(u8::from_str_radix(piece.get(..2)?, 16).ok()?);
-        bytes.extend_from_slice(piece.get(2..)?.as_bytes());
-    }
-    String::from_utf8(bytes).ok()
+    String::from_utf8(crate::percent::decode(value.as_bytes())?).ok()
 }
 
 /// Decodes a raw value. A malformed value is returned unchanged.

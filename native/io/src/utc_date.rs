@@ -1,115 +1,78 @@
-//! The calendar, and moments as ISO 8601 text: every form that clients send, and the one form that is written.
+//! Moments as ISO 8601 text: every form that clients send, and the one form that is written.
+//!
+//! They are civil times in UTC, because jiff's `Timestamp` ends a day before 9999-12-31, which clients use for "never".
 
-const DAY_MS: u64 = 24 * 3600 * 1000;
-/// From the first of March of year 0 to 1970.
-const DAYS_TO_1970: u64 = 719_468;
+use jiff::SignedDuration;
+use jiff::civil::{DateTime, date};
+use jiff::fmt::temporal::Pieces;
+use std::borrow::Cow;
+
+const EPOCH: DateTime = date(1970, 1, 1).at(0, 0, 0, 0);
 /// The last millisecond of the year 9999.
 const LATEST_MS: u64 = 253_402_300_799_999;
+/// jiff refuses a finer fraction of a second.
+const FRACTION_DIGITS: usize = 9;
 
 /// Milliseconds since 1970 of a date and time with a UTC offset: `2026-12-31T23:59:59Z`, `20261231T235959.5+0100`. Fractions of a
-/// millisecond are rounded up, so that nothing expires early.
+/// millisecond and leap seconds are rounded up, so that nothing expires early.
 pub fn parse(text: &str) -> Option<u64> {
-    let (date, time) = text.trim().split_once(['T', 't', ' '])?;
-    let (time, zone) = time.split_at(time.find(['Z', 'z', '+', '-'])?);
-    let (time, fraction) = time.split_once(['.', ',']).unwrap_or((time, "0"));
-    let [year, month, day] = numbers(date, '-', [4, 2, 2])?;
-    let [hour, minute, second] =
-        numbers(time, ':', [2, 2, 2]).or_else(|| numbers(time, ':', [2, 2]).map(|[hour, minute]| [hour, minute, 0]))?;
-    // A leap second counts as the second after it.
-    if fraction.is_empty() || !is_digits(fraction) || !(1..=12).contains(&month) || hour > 23 || minute > 59 || second > 60 {
-        return None;
-    }
-    let days = days_of(year, month, day)?;
-    if date_of(days) != (year, month, day) {
-        return None;
-    }
-    let (millis, rest) = fraction.split_at(fraction.len().min(3));
-    let millis = format!("{millis:0<3}").parse::<u64>().ok()? + u64::from(rest.bytes().any(|digit| digit != b'0'));
-    let there = ((days * 24 + hour) * 60 + minute) * 60_000 + second * 1000 + millis;
-    let utc = match (zone.chars().next()?, east_of_utc(zone.get(1..)?)?) {
-        ('Z' | 'z', _) if zone.len() > 1 => return None,
-        ('+', offset) => there.checked_sub(offset)?,
-        (_, offset) => there + offset,
-    };
-    Some(utc).filter(|utc| *utc <= LATEST_MS)
+    let text = cut_to_nanoseconds(text.trim());
+    let pieces = Pieces::parse(&*text).ok().filter(|_| !text.ends_with(']'))?;
+    let local = pieces.date().to_datetime(pieces.time()?).duration_since(EPOCH);
+    // jiff reads a leap second as the second before it.
+    let leap = SignedDuration::from_secs(text.contains(":60").into());
+    let utc = local + leap - SignedDuration::from_secs(pieces.to_numeric_offset()?.seconds().into());
+    let millis = u128::try_from(utc.as_nanos()).ok()?.div_ceil(1_000_000);
+    u64::try_from(millis).ok().filter(|millis| *millis <= LATEST_MS)
 }
 
 /// The form that is written: `2026-12-31T23:59:59.000Z`.
 pub fn format(millis: u64) -> String {
-    let millis = millis.min(LATEST_MS);
-    let (year, month, day) = date_of(millis / DAY_MS);
-    let seconds = millis / 1000;
-    let (hour, minute, second) = (seconds / 3600 % 24, seconds / 60 % 60, seconds % 60);
-    format!(
-        "{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}.{:03}Z",
-        millis % 1000
-    )
+    format!("{:.3}Z", civil(millis))
+}
+
+/// Writes a moment by a `strftime` pattern.
+pub fn strftime(pattern: &str, seconds: u64) -> impl std::fmt::Display {
+    civil(seconds.saturating_mul(1000)).strftime(pattern)
+}
+
+/// Seconds since 1970 of a UTC time that matches a `strptime` pattern.
+pub(crate) fn strptime(pattern: &str, text: &str) -> Option<u64> {
+    let time = DateTime::strptime(pattern, text).ok()?;
+    time.duration_since(EPOCH).as_secs().try_into().ok()
 }
 
 /// The same day and time some years later; the first of March for a 29th of February that is not there.
 pub fn years_later(millis: u64, years: u64) -> u64 {
-    let (year, month, day) = date_of(millis / DAY_MS);
-    days_of(year + years, month, day).map_or(LATEST_MS, |days| days * DAY_MS + millis % DAY_MS)
-}
-
-/// Milliseconds of an offset like `01:00`, `0100` or `01`; none for nothing.
-fn east_of_utc(offset: &str) -> Option<u64> {
-    let [hours, minutes] = match offset.len() {
-        0 => [0, 0],
-        2 => numbers(offset, ':', [2]).map(|[hours]| [hours, 0])?,
-        _ => numbers(offset, ':', [2, 2])?,
+    let now = civil(millis);
+    let later = || {
+        let year = now.year().checked_add(years.try_into().ok()?)?;
+        let first_of_month = now.with().year(year).day(1).build().ok()?;
+        let days = SignedDuration::from_hours(24 * i64::from(now.day() - 1));
+        (first_of_month.duration_since(EPOCH) + days).as_millis().try_into().ok()
     };
-    (hours < 24 && minutes < 60).then_some((hours * 60 + minutes) * 60_000)
+    later().unwrap_or(LATEST_MS)
 }
 
-/// Fixed-width numbers, with the separator between all of them or nowhere.
-fn numbers<const COUNT: usize>(text: &str, separator: char, digits: [usize; COUNT]) -> Option<[u64; COUNT]> {
-    let is_separated = text.contains(separator);
-    let (mut rest, mut numbers) = (text, [0; COUNT]);
-    for (place, (number, digits)) in numbers.iter_mut().zip(digits).enumerate() {
-        if place > 0 && is_separated {
-            rest = rest.strip_prefix(separator)?;
-        }
-        let (own, behind) = rest.split_at_checked(digits)?;
-        *number = own.parse().ok().filter(|_| is_digits(own))?;
-        rest = behind;
-    }
-    rest.is_empty().then_some(numbers)
+/// A moment after the year 9999 becomes the end of that year.
+fn civil(millis: u64) -> DateTime {
+    EPOCH.saturating_add(std::time::Duration::from_millis(millis))
 }
 
-fn is_digits(text: &str) -> bool {
-    text.bytes().all(|byte| byte.is_ascii_digit())
-}
-
-/// Days from 1970 to a date; of a date that is not there, those to the day as many days behind the month's first. Years begin in March here, so that the day more of a leap year comes last.
-pub fn days_of(year: u64, month: u64, day: u64) -> Option<u64> {
-    let (year, month) = if month > 2 {
-        (year, month - 3)
-    } else {
-        (year.checked_sub(1)?, month + 9)
+/// Stored policies may have fractions of any length.
+fn cut_to_nanoseconds(text: &str) -> Cow<'_, str> {
+    let Some((whole, rest)) = text.split_once(['.', ',']) else {
+        return Cow::Borrowed(text);
     };
-    let days = year * 365 + year / 4 - year / 100 + year / 400 + (month * 153 + 2) / 5 + day;
-    days.checked_sub(DAYS_TO_1970 + 1)
-}
-
-/// Year, month and day of a number of days since 1970 (Howard Hinnant, "chrono-compatible low-level date algorithms").
-pub fn date_of(days: u64) -> (u64, u64, u64) {
-    let days = days + DAYS_TO_1970;
-    let (era, day) = (days / 146_097, days % 146_097);
-    let year = (day - day / 1460 + day / 36_524 - day / 146_096) / 365;
-    let day = day - (365 * year + year / 4 - year / 100);
-    let month = (5 * day + 2) / 153;
-    let (year, day) = (year + era * 400, day - (153 * month + 2) / 5 + 1);
-    if month < 10 {
-        (year, month + 3, day)
-    } else {
-        (year + 1, month - 9, day)
-    }
+    let digits = rest.bytes().take_while(u8::is_ascii_digit).count();
+    Cow::Owned([whole, ".", &rest[..digits.min(FRACTION_DIGITS)], &rest[digits..]].concat())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    const DAY_MS: u64 = 24 * 3600 * 1000;
 
     #[test]
     fn every_form_that_clients_send_is_read() {
@@ -119,6 +82,8 @@ mod tests {
             ("2026-12-22T23:00:00.123Z", 1_797_980_400_123),
             ("2026-12-22T23:00:00.123456Z", 1_797_980_400_124),
             ("2026-12-22T23:00:00.123000000Z", 1_797_980_400_123),
+            ("2026-12-22T23:00:00,123000000000Z", 1_797_980_400_123),
+            ("9999-12-31T23:59:59.999Z", LATEST_MS),
             ("2026-12-22T23:00:00+00:00", 1_797_980_400_000),
             ("2026-12-23T00:30:00+0130", 1_797_980_400_000),
             ("2026-12-22T18:00:00-05", 1_797_980_400_000),
@@ -149,6 +114,8 @@ mod tests {
             "1970-01-01T00:00:00+01:00",
             "+026-12-22T00:00:00Z",
             "10000-01-01T00:00:00Z",
+            "9999-12-31T23:59:59-01:00",
+            "2026-12-22T00:00:00Z[Europe/Paris]",
             "a-b-cTd:e:fZ",
         ] {
             assert_eq!(parse(text), None, "{text}");
@@ -171,5 +138,6 @@ mod tests {
         assert_eq!(later("2026-12-22T23:00:00.5Z", 1), "2027-12-22T23:00:00.500Z");
         assert_eq!(later("2028-02-29T00:00:00Z", 1), "2029-03-01T00:00:00.000Z");
         assert_eq!(later("2028-02-29T00:00:00Z", 100), "2128-02-29T00:00:00.000Z");
+        assert_eq!(later("2028-02-29T00:00:00Z", 8000), "9999-12-31T23:59:59.999Z");
     }
 }

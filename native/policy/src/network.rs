@@ -1,38 +1,26 @@
 //! Ranges of IP addresses: `10.0.0.0/8`, `2001:db8::/32`, or a single address.
 
+use ipnet::IpNet;
 use std::net::IpAddr;
 
 /// Addresses that begin alike.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Network {
-    address: IpAddr,
-    prefix_bits: u32,
-}
+pub struct Network(IpNet);
 
 impl Network {
-    /// `None`: the text is no such range.
+    /// `None`: the text is no such range. Bits of the address beyond the prefix are ignored.
     pub fn parse(text: &str) -> Option<Network> {
-        let (address, bits) = match text.split_once('/') {
-            Some((address, bits)) => (address, Some(bits)),
-            None => (text, None),
+        // `IpNet`'s own parser differs on leading zeros, which would change the meaning of stored policies.
+        let range = match text.split_once('/') {
+            Some((address, bits)) => IpNet::new(address.parse().ok()?, bits.parse().ok()?).ok()?,
+            None => text.parse::<IpAddr>().ok()?.into(),
         };
-        let address: IpAddr = address.parse().ok()?;
-        let most = if address.is_ipv4() { 32 } else { 128 };
-        let prefix_bits = match bits {
-            None => most,
-            Some(bits) => bits.parse().ok().filter(|bits| *bits <= most)?,
-        };
-        Some(Network { address, prefix_bits })
+        Some(Network(range))
     }
 
     /// Whether an address is in the range. An IPv4-mapped IPv6 address counts as IPv4.
     pub fn has(self, address: IpAddr) -> bool {
-        let (own, asked, width) = match (self.address, address.to_canonical()) {
-            (IpAddr::V4(own), IpAddr::V4(asked)) => (u128::from(own.to_bits()), u128::from(asked.to_bits()), 32),
-            (IpAddr::V6(own), IpAddr::V6(asked)) => (own.to_bits(), asked.to_bits(), 128),
-            _ => return false,
-        };
-        (own ^ asked).checked_shr(width - self.prefix_bits).unwrap_or(0) == 0
+        self.0.contains(&address.to_canonical())
     }
 }
 
@@ -46,6 +34,9 @@ mod tests {
             ("10.1.0.0/16", "10.1.255.3", Some(true)),
             ("10.1.0.0/16", "10.2.0.0", Some(false)),
             ("10.1.0.0/16", "::ffff:10.1.2.3", Some(true)),
+            ("10.1.9.9/16", "10.1.0.1", Some(true)),
+            ("10.1.0.0/016", "10.1.0.1", Some(true)),
+            ("010.1.0.0/16", "10.1.0.1", None),
             ("10.1.0.7", "10.1.0.7", Some(true)),
             ("10.1.0.7", "10.1.0.8", Some(false)),
             ("0.0.0.0/0", "203.0.113.9", Some(true)),

@@ -4,10 +4,11 @@ use crate::client::Call;
 use crate::options::BenchOptions;
 use crate::report::Report;
 use crate::run::threads::{Progress, on_threads};
-use crate::worker::caller::{Caller, Shared, escape};
+use crate::worker::caller::{Caller, Shared};
 use crate::worker::parts::{Part, Parts, Transfer};
 use bytes::Bytes;
 use futures_util::future::join_all;
+use openlake_codec::uri::encode_value;
 use openlake_io::{EngineKind, Runtime};
 use std::sync::Arc;
 
@@ -87,7 +88,7 @@ impl<'run> Run<'run> {
     /// Aborts an upload that does not complete, because its parts would otherwise keep their space.
     pub fn save(&mut self, number: u64, path: &str) -> Option<()> {
         let id = self.require_element("create-upload", Call::new("POST", path, "uploads="), "UploadId")?;
-        let upload = format!("uploadId={}", escape(&id));
+        let upload = format!("uploadId={}", encode_value(&id));
         let completed = self.transfer(number, path, Some(&upload)).and_then(|parts| {
             let mut xml = "<CompleteMultipartUpload>".to_owned();
             for Part { number, etag } in parts {

@@ -5,7 +5,7 @@ use crate::auth::payload_hash::PayloadHash;
 use crate::errors::{Failure, code};
 use crate::message::head::Head;
 use crate::message::uri::Query;
-use openlake_io::http_date::iso_date;
+use openlake_io::utc_date::strftime;
 
 /// The properties of a signature that condition keys expose.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -90,7 +90,7 @@ pub(crate) fn expired(expires_seconds: u64, now_seconds: u64) -> Failure {
 
 /// `2026-01-31T12:00:00Z`
 pub(crate) fn clock(seconds: u64) -> String {
-    iso_date(seconds).replace(".000", "")
+    strftime("%FT%TZ", seconds).to_string()
 }
 
 /// Rejects a session token that accompanies a long-term access key.

@@ -1,8 +1,8 @@
 //! A record of the access log: one JSON object per request. It contains no signature and no query values.
 
 use crate::metrics::slow::SlowRequest;
-use openlake_io::http_date::iso_date;
 use openlake_io::line_format::{lines, unescape};
+use openlake_io::utc_date;
 use std::fmt::Write;
 
 /// The fields of a record in addition to those of the slow request log.
@@ -30,7 +30,7 @@ impl AccessLine<'_> {
     /// The line, without its end. What a request does not have is left out.
     pub(crate) fn json(&self) -> String {
         let request = self.request;
-        let time = iso_date(self.wall_ms / 1000).replace(".000", &format!(".{:03}", self.wall_ms % 1000));
+        let time = utc_date::format(self.wall_ms);
         let (bucket, key) = request.object.split_once('/').unwrap_or((&request.object, ""));
         let client = request.client.map(|client| client.to_canonical().to_string()).unwrap_or_default();
         let mut line = String::with_capacity(384);

@@ -8,8 +8,8 @@
 //! ```
 //! `%25` encodes a percent sign. `node/s3/settings/logging.ts` writes this text.
 
-use openlake_io::http_date::iso_date;
 use openlake_io::line_format::{get, unescape};
+use openlake_io::utc_date::strftime;
 use std::sync::Arc;
 
 const DAY_SECONDS: u64 = 86_400;
@@ -31,15 +31,9 @@ pub(crate) struct LogPlace {
 impl LogPlace {
     /// The name of an object that is written now.
     pub(crate) fn object_name(&self, now_seconds: u64, unique: u64) -> String {
-        let date = iso_date(self.day.map_or(now_seconds, |day| day * DAY_SECONDS));
-        let (day, time) = date.split_once('T').unwrap_or((&date, ""));
-        let folder = if self.has_folders {
-            day.replace('-', "/") + "/"
-        } else {
-            String::new()
-        };
-        let time = time.get(..8).unwrap_or_default().replace(':', "-");
-        format!("{}{folder}{day}-{time}-{unique:016X}", self.prefix)
+        let pattern = if self.has_folders { "%Y/%m/%d/%F-%H-%M-%S" } else { "%F-%H-%M-%S" };
+        let date = strftime(pattern, self.day.map_or(now_seconds, |day| day * DAY_SECONDS));
+        format!("{}{date}-{unique:016X}", self.prefix)
     }
 }
 

@@ -9,7 +9,7 @@ use crate::metrics::slow::SlowRequest;
 use crate::transport::sender::Sender;
 use crate::transport::stream::Cipher;
 use bytes::Bytes;
-use openlake_io::http_date::http_date;
+use openlake_io::utc_date::strftime;
 use std::time::Duration;
 
 /// Parameters of a query whose values open something.
@@ -136,10 +136,7 @@ impl Record<'_> {
 
 /// `23/Dec/2026:12:00:00 +0000`
 fn time(seconds: u64) -> String {
-    let date = http_date(seconds);
-    let mut words = date.split(' ').skip(1);
-    let mut next = || words.next().unwrap_or_default();
-    format!("{}/{}/{}:{} +0000", next(), next(), next(), next())
+    strftime("%d/%b/%Y:%T +0000", seconds).to_string()
 }
 
 /// A field between spaces.

@@ -1,27 +1,16 @@
 //! Hex, base64 and percent encoding.
 
 pub(crate) use openlake_checksum::base64::{decode as from_base64, encode as base64};
-pub(crate) use openlake_checksum::{from_hex, hex, hex_digit, hex_pair};
+pub(crate) use openlake_checksum::{from_hex, hex};
+pub(crate) use openlake_io::percent::decode as percent_decode;
+use openlake_io::percent::{RESERVED, RESERVED_IN_PATHS};
+use percent_encoding::percent_encode;
 
 /// Lower-case hex of a SHA-256 or a signature.
 pub(crate) fn hex_of_hash(hash: &[u8; 32]) -> [u8; 64] {
     let mut digits = [0; 64];
-    digits.copy_from_slice(hash.map(hex_pair).as_flattened());
+    digits.copy_from_slice(const_hex::Buffer::<32>::new().format(hash).as_bytes());
     digits
-}
-
-/// Decodes `%XX` (RFC 3986 section 2.1) and leaves `+` as it is. `None` if a `%` is not followed by two hex digits.
-pub(crate) fn percent_decode(text: &[u8]) -> Option<Vec<u8>> {
-    let mut decoded = Vec::with_capacity(text.len());
-    let mut rest = text.iter();
-    while let Some(byte) = rest.next() {
-        if *byte == b'%' {
-            decoded.push(hex_digit(*rest.next()?)? << 4 | hex_digit(*rest.next()?)?);
-        } else {
-            decoded.push(*byte);
-        }
-    }
-    Some(decoded)
 }
 
 /// Decodes a name or value of a query. There `+` is a space, as browsers write it; a plus comes as `%2B`.
@@ -32,14 +21,8 @@ pub(crate) fn query_decode(text: &[u8]) -> Option<Vec<u8>> {
 
 /// AWS's `UriEncode`: all but `A-Z a-z 0-9 - . _ ~` becomes `%XX` in upper case, and `/` too unless `keep_slash`.
 pub(crate) fn push_percent_encoded(target: &mut Vec<u8>, bytes: &[u8], keep_slash: bool) {
-    const DIGITS: &[u8; 16] = b"0123456789ABCDEF";
-    for byte in bytes {
-        match byte {
-            b'A'..=b'Z' | b'a'..=b'z' | b'0'..=b'9' | b'-' | b'.' | b'_' | b'~' => target.push(*byte),
-            b'/' if keep_slash => target.push(b'/'),
-            _ => target.extend_from_slice(&[b'%', DIGITS[usize::from(byte >> 4)], DIGITS[usize::from(byte & 15)]]),
-        }
-    }
+    let reserved = if keep_slash { RESERVED_IN_PATHS } else { RESERVED };
+    percent_encode(bytes, reserved).for_each(|piece| target.extend_from_slice(piece.as_bytes()));
 }
 
 #[cfg(test)]

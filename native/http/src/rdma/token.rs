@@ -10,8 +10,8 @@
 //! ```
 
 use crate::errors::{Failure, code};
-use crate::message::encoding::hex_digit;
 use crate::request::RDMA_TOKEN;
+use openlake_checksum::vec_from_hex;
 use openlake_fabric::{RemoteRegion, Wire};
 
 const LONGEST_ENDPOINT_BYTES: usize = 192;
@@ -54,7 +54,7 @@ fn libfabric(address: &str, size: &str, rest: &[&str]) -> Option<Token> {
         [_, _, _, _] => return Some(Token::Foreign("endpoint authorization keys are not supported")),
         _ => return None,
     };
-    let endpoint = bytes(endpoint).filter(|name| !name.is_empty() && name.len() <= LONGEST_ENDPOINT_BYTES)?;
+    let endpoint = vec_from_hex(endpoint).filter(|name| !name.is_empty() && name.len() <= LONGEST_ENDPOINT_BYTES)?;
     let (address, length, key) = (number(address)?, number(size)?, number(key)?);
     address.checked_add(length)?;
     Some(match Wire::parse(wire) {
@@ -85,24 +85,13 @@ pub(crate) fn names_queue_pair(text: &str) -> bool {
 }
 
 fn is_hex(text: &str) -> bool {
-    text.bytes().all(|byte| hex_digit(byte).is_some())
+    text.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
 /// A number of 1 to 16 hexadecimal digits.
 fn number(text: &str) -> Option<u64> {
     let valid = (1..=16).contains(&text.len()) && is_hex(text);
     valid.then(|| u64::from_str_radix(text, 16).ok()).flatten()
-}
-
-fn bytes(text: &str) -> Option<Vec<u8>> {
-    let digits = text.as_bytes();
-    let (pairs, rest) = digits.as_chunks::<2>();
-    let decode = |[high, low]: &[u8; 2]| Some(hex_digit(*high)? << 4 | hex_digit(*low)?);
-    if rest.is_empty() {
-        pairs.iter().map(decode).collect()
-    } else {
-        None
-    }
 }
 
 #[cfg(test)]

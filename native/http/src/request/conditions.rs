@@ -1,7 +1,7 @@
 //! Conditional requests. Reads follow the order of RFC 9110 section 13.2.2; for writes the headers become conditions of the object layer.
 
 use crate::errors::{Failure, code};
-use crate::message::encoding::{from_hex, hex_pair};
+use crate::message::encoding::from_hex;
 use crate::message::fields::Fields;
 use crate::message::short_text::ShortText;
 use openlake_io::http_date::parse_http_date;
@@ -27,7 +27,7 @@ pub(crate) fn etag(info: &ObjectInfo) -> String {
 pub(crate) fn quoted_etag(info: &ObjectInfo) -> ShortText {
     ShortText::written_by(|text| {
         text.push('"');
-        text.extend(info.etag.into_iter().flat_map(hex_pair).map(char::from));
+        text.push_str(const_hex::Buffer::<16>::new().format(&info.etag));
         if info.etag_parts > 0 {
             // Writing to a string cannot fail.
             let _ = write!(text, "-{}", info.etag_parts);

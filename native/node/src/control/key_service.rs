@@ -38,11 +38,5 @@ fn read_reply(reply: &ControlReply) -> Result<ServiceKey, StoreError> {
 
 /// 32 bytes from 64 hex digits.
 fn read_secret(text: &[u8]) -> Option<[u8; 32]> {
-    let digits: Vec<u8> = text
-        .iter()
-        .map(|digit| char::from(*digit).to_digit(16)?.try_into().ok())
-        .collect::<Option<_>>()?;
-    let (pairs, rest) = digits.as_chunks::<2>();
-    let bytes: Vec<u8> = pairs.iter().map(|[high, low]| high << 4 | low).collect();
-    bytes.try_into().ok().filter(|_| rest.is_empty())
+    const_hex::decode_to_array(text).ok().filter(|_| text.len() == 64)
 }
