@@ -36,7 +36,7 @@ use crate::request::authorization::Authorization;
 use crate::request::caller::{Caller, KeyHolder};
 use crate::request::copy_source::{COPY_SOURCE, CopySource};
 use crate::request::key_list::Entry;
-use crate::request::route::{Operation, route};
+use crate::request::route::Operation;
 use crate::transport::input::Input;
 use crate::transport::sender::{NamedObject, Sender};
 use bytes::Bytes;

@@ -567,7 +567,7 @@ spec:
                       type: integer
                       minimum: 0
                       maximum: 255
-                      description: "RoCE traffic class of queue pair transfers: four times the DSCP, plus the ECN bits, such as 106. Defaults to 0. libfabric uses the host's default, which `openlake fabric check` compares with this value."
+                      description: "RoCE traffic class that `openlake fabric check` expects as each host's default: four times the DSCP, plus the ECN bits, such as 106. It does not set the class."
                     receiveWindow:
                       type: string
                       pattern: ^[0-9]+(([.][0-9]+)? ?[kKmMgGtTpP][iI]?| ?)[bB]?$

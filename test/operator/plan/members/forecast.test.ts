@@ -83,7 +83,7 @@ test('a resource that nodes do not advertise is named, and promises no RDMA ther
 
 test('a pool that the resource adds has not chosen its NICs yet, and its coding counts', () => {
   const pool = { nodes: { count: 16 }, erasure: { setSize: 16, parity: 4 } };
-  const cluster = sample({ transport: { rdma: { resource: 'Auto' } }, io: { cores: 16 } }, pool);
+  const cluster = sample({ transport: { rdma: { resource: 'Auto' } }, io: { cores: 16, memory: '5Gi' } }, pool);
   const { paths, memory } = forecastFor(cluster, { layout: { sets: [{ data: 2, parity: 2 }], pools: [] }, rdma: [] });
   assert.equal(paths.betweenNodes.path, 'RDMA, if all nodes advertise an RDMA resource');
   assert.match(memory.remedy ?? '', /12 \+ 4 shards/);
