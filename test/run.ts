@@ -13,7 +13,7 @@ import { createRunFolder, saveRun, type Unfinished, unfinishedJobs } from './run
 import { findIsolation, testEnvironment, withNice } from './runner/isolation.ts';
 import { type Job, type Result, withoutRun } from './runner/job.ts';
 import { INSTALL_STAGE, runPhases } from './runner/phases.ts';
-import { followReleaseGate, unfinishedGate } from './runner/release-gate.ts';
+import { describeGate, followReleaseGate, unfinishedGate } from './runner/release-gate.ts';
 import { failureLogs, isSuccess, repeatCommand, resultLine, summary } from './runner/report.ts';
 import { describeLeftShares, mayStartShare, openRotation } from './runner/rotation.ts';
 import { isSuiteName, selectJobs } from './runner/selection.ts';
@@ -26,7 +26,7 @@ const USAGE = `Usage: npm test -- [OPTION ...] [NAME ...]
 
 NAME is a suite (check, quick, standard, system, release-gate, all), a stage of test/stages.ts, or one test. The default is standard.
 
-  --failed         repeat the jobs that failed or did not run, with the same seed; with 'release-gate', those that its record lacks
+  --failed         repeat the jobs that failed or did not run, with the same seed; with 'release-gate', those that have not passed on this commit
   --fail-on-skip   exit with 1 if a test was skipped, as CI and 'release-gate' do
   --keep-going     run the tests even if a check failed
   --seed N         seed of random tests (default: ${DEFAULT_SEED}; random for 'system', 'release-gate' and 'all')
@@ -88,7 +88,7 @@ const known = allJobs();
 const exists = (name: string): boolean => !('problem' in selectJobs(known, [name]));
 const history = join(root, '.test-results');
 function findUnfinished(): Unfinished | undefined {
-  // Without results for these sources, the whole gate runs.
+  // Without results for this commit, the whole gate runs.
   if (continuesGate) return unfinishedGate(root, known);
   return unfinishedJobs(history, exists) ?? refuse('--failed needs an earlier run, and .test-results has none.');
 }
@@ -105,7 +105,7 @@ const started = shares.slice(0, isInTurn ? 1 : undefined);
 const selected = selectJobs(known, words, values.list ? shares : started);
 const jobs = 'problem' in selected ? refuse(selected.problem) : selected;
 if (values.list || jobs.length === 0) {
-  const nothing = continuesGate ? 'Every job of the release gate has passed on the last commit.' : 'Nothing failed in the last run.';
+  const nothing = continuesGate ? describeGate(root, known) : 'Nothing failed in the last run.';
   console.log(jobs.map(({ name }) => name).join('\n') || nothing);
   process.exit(0);
 }

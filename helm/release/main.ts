@@ -8,7 +8,6 @@ import { type Architecture, NAMES } from './architectures.ts';
 import { buildDataPlane, buildWheel, withBuildTools } from './binaries.ts';
 import { type Component, consolePackages, crates, imageContents, runtimePackages } from './components.ts';
 import { claimFolder, filesIn, replaceRelease, sha256Of, writeChecksums } from './folder.ts';
-import { describeGate } from './gate.ts';
 import { buildImage, type ImageName, writeImageArchive } from './images.ts';
 import { writeKubernetesFiles } from './kubernetes-files.ts';
 import { addDataPlane, compileJavaScript, packNpmPackage } from './npm-package.ts';
@@ -97,13 +96,10 @@ async function release(): Promise<void> {
 
   const prepared = prepareWorkspace(checkout, { cache, out, env });
   if (prepared.revision.endsWith('-dirty')) say('the checkout has uncommitted changes, which the release includes');
-  // Also before the build, which takes long.
-  say(describeGate(checkout, prepared.revision));
   const workspace = withBuildTools(prepared);
   build(workspace, architectures, options['build-arg']);
   replaceRelease(out, workspace.files);
-  say(`OpenLake ${workspace.version} is in ${out}`);
-  say(describeGate(checkout, workspace.revision));
+  say(`OpenLake ${workspace.version} is in ${out}, built from commit ${workspace.revision}`);
   if (push !== undefined && !runPushScript(out, push)) {
     throw new ReleaseError(`the folder is complete, but not published: run 'sh push.sh ${push}' in it to try again`);
   }

@@ -9,7 +9,6 @@
 import { spawnSync } from 'node:child_process';
 import { copyFileSync, existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { GATE_RECORD } from './gate-inputs.ts';
 
 /** A failure whose message is all that the user needs. */
 export class ReleaseError extends Error {}
@@ -19,7 +18,7 @@ export type Workspace = {
   readonly source: string;
   readonly files: string;
   readonly version: string;
-  /** The commit, with `-dirty` if files other than the release gate's record differ from it. */
+  /** The commit, with `-dirty` if files differ from it. */
   readonly revision: string;
   readonly env: NodeJS.ProcessEnv;
 };
@@ -67,7 +66,7 @@ export function prepareWorkspace(
   const [source, files] = [join(cache, 'source'), join(cache, 'files')];
   const git = (...words: readonly string[]): string => outputOf({ source: checkout, env }, 'git', ...words);
   const inside = relative(checkout, out);
-  const omitted = [GATE_RECORD, ...(inside.startsWith('../') || inside === '..' ? [] : [inside])];
+  const omitted = inside.startsWith('../') || inside === '..' ? [] : [inside];
   const scope = ['--', '.', ...omitted.map((path) => `:(exclude,literal)${path}`)];
   const listed = git('ls-files', '-z', '--cached', '--others', '--exclude-standard', ...scope).split('\0');
   const paths = new Set(listed.filter((path) => lstatSync(join(checkout, path), { throwIfNoEntry: false })?.isFile()));

@@ -75,7 +75,6 @@ test('the sources of a release follow the checkout, without ignored files and th
   git('add', '--all');
   git('-c', 'user.name=test', '-c', 'user.email=test@example.com', 'commit', '--quiet', '--message', 'First');
   const options = { cache: join(base, 'sources'), out: folderWith('checkout/out', { earlier: '' }), env: process.env };
-  folderWith('checkout/test/release', { 'gate-results.txt': '' });
   assert.equal(prepareWorkspace(checkout, options).revision, git('rev-parse', 'HEAD'));
   rmSync(join(checkout, 'gone'));
   folderWith('checkout', { edited: 'b', 'new é': '' });
