@@ -183,8 +183,6 @@ for client in pickle.loads(pickled):
     [
         (None, "set network.rdmaClientNetworks and network.rdmaClientNetworksTrusted", False),
         ({"trustedNetworks": ["10.2.0.0/16"]}, "trusts 10.2.0.0/16, but the NICs have 192.0.2.1, 192.0.2.2", True),
-        # Release 0.4.0.
-        ({"quarantineMs": 30000}, None, False),
     ],
 )
 def test_without_the_declaration_a_process_says_once_why_its_nic_is_idle(job, terminating, bucket, rdma, advice, has_libfabric):
@@ -193,7 +191,7 @@ def test_without_the_declaration_a_process_says_once_why_its_nic_is_idle(job, te
     reports, log = job(f"for _ in range(2): round_trip(openlake.Client(), {bucket!r})", variables)
     assert not any("x-amz-rdma-token" in exchange.headers for exchange in proxy.exchanges)
     assert (reports[1]["has_libfabric"], reports[1]["has_variables"]) == (has_libfabric, has_libfabric)
-    assert [advice in line for line in log.splitlines()] == ([True] if advice else []), log
+    assert [advice in line for line in log.splitlines()] == [True], log
     assert "RDMA is not encrypted" in reports[1]["unavailable"]["verbs"]
 
 

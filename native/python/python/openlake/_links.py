@@ -21,7 +21,7 @@ _RETRY_SECONDS = 60
 _PAUSE_SECONDS = 0.1
 # A node sends nothing while it works on a step.
 _STEP_SECONDS = 30
-# How other stores and earlier releases refuse an unknown POST.
+# How other stores refuse an unknown POST.
 _UNSUPPORTED_CODES = ("NotImplemented", "MethodNotAllowed", "PreconditionFailed", "BadRequest", "InvalidRequest", "HttpError")
 
 
@@ -34,7 +34,7 @@ def _number(result: ElementTree.Element, path: str) -> int:
 
 
 def _flags(**flags: bool) -> list[str]:
-    """Those that are set, because older nodes refuse the parameters that they do not know."""
+    """The names of those that are set."""
     for name, value in flags.items():
         # The string "false" must not force an import.
         if not isinstance(value, bool):
@@ -79,10 +79,10 @@ def _steps(
             is_other_store = engine.native.stats()["server"] == "s3"
             if token is not None or error.code not in (_UNSUPPORTED_CODES if is_other_store else _UNSUPPORTED_CODES[:2]):
                 raise
-            raise _unsupported(engine, url, operation, flags) from error
+            raise _unsupported(engine, url, operation) from error
         # A listing has IsTruncated too, and would pass for a verification without differences.
         if result.tag.rpartition("}")[2] != "RemoteOperationResult" or _text(result, "IsTruncated") not in ("true", "false"):
-            raise _unsupported(engine, url, operation, flags)
+            raise _unsupported(engine, url, operation)
         yield result
         if _text(result, "IsTruncated") == "false":
             return
@@ -92,10 +92,8 @@ def _steps(
             failing_since, phase, best = math.inf, _text(result, "Phase"), done
 
 
-def _unsupported(engine: Engine, url: str, operation: str, flags: Sequence[str]) -> OpenLakeError:
-    request = f"{operation} with {' and '.join(flags)}" if flags else operation
-    needed = "of release 0.4.0 or newer" if flags or operation == "verify" else "with linked buckets"
-    problem = f"{engine.settings.endpoint_url} does not support {request}, which needs an OpenLake cluster {needed}"
+def _unsupported(engine: Engine, url: str, operation: str) -> OpenLakeError:
+    problem = f"{engine.settings.endpoint_url} does not support {operation}, which needs an OpenLake cluster with linked buckets"
     return failed(f"{url}: {problem}", "NotImplemented")
 
 

@@ -9,7 +9,7 @@ import warnings
 from collections.abc import Iterator
 
 _WHOLE_SAVE = "pass the outermost object to openlake.transformers.save_pretrained"
-# Older files are from another run. Release 0.4.0 left a copy of each save there. The margin is for the coarse clocks of file systems.
+# Older files are from another run. The margin is for the coarse clocks of file systems.
 _STARTED_AT = time.time() - 2
 _saved_urls: set[str] = set()
 

@@ -9,7 +9,7 @@ import time
 from collections.abc import Iterator
 
 PARTIAL_NAME = re.compile(r"\.openlake-[0-9a-f]{32}\.partial")
-# The lock of another host may be invisible here, and release 0.3.0 takes none. Such a file must also have been idle for this long.
+# The lock of another host may be invisible here. Such a file must also have been idle for this long.
 _IDLE_SECONDS = 3600
 # A folder with more entries is not searched at each download, which would take quadratic time.
 _ENTRIES_PER_DOWNLOAD = 32

@@ -61,7 +61,7 @@ class CheckpointIO(TorchCheckpointIO):
             with client.open(url, "wb") as file:
                 torch.save(checkpoint, file)  # type: ignore[arg-type, unused-ignore]
             assert file.info is not None
-            warn_if_cache(client, url, file.info)
+            warn_if_cache(url, file.info)
         self._saved_folders |= {_folder_of(url or str(path))}
 
     def load_checkpoint(

@@ -207,6 +207,11 @@ def test_a_cache_does_not_pass_for_durable(cache_url):
             call()
 
 
+def test_a_save_does_not_ask_whether_its_bucket_is_a_cache(proxy, proxied, bucket_url):
+    save_file({"a": torch.ones(3)}, f"{bucket_url}/file", client=proxied)
+    assert [exchange.method for exchange in proxy.exchanges if exchange.method != "GET"] == ["PUT"]
+
+
 def test_a_declined_write_fails_the_save(s3, bucket):
     s3.create_bucket(Bucket=f"small-{bucket}", CreateBucketConfiguration={"Tags": [{"Key": "openlake:cache", "Value": "1MiB"}]})
     url, tensors = f"s3://small-{bucket}/large/", {"a": torch.ones(1 << 20)}

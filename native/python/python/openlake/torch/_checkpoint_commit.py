@@ -39,7 +39,7 @@ def commit(client: Client, prefix: str, metadata: Metadata, failed_uploads: set[
     if missing := _revert_if_incomplete(client, prefix, names, encoded, previous):
         _abandon(client, prefix, names, missing, failed_uploads)
     _delete_unused(client, prefix, unused, len(remaining))
-    warn_if_cache(client, prefix, written)
+    warn_if_cache(prefix, written)
 
 
 def _abandon(client: Client, prefix: str, names: set[str], missing: set[str], failed_uploads: set[Leftover]) -> NoReturn:

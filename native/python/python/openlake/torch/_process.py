@@ -10,7 +10,7 @@ from typing import TypeVar
 
 import torch.distributed as dist
 
-from .. import Client, ObjectInfo, _progress
+from .. import ObjectInfo, _progress
 from .._client import client_or_default as client_or_default
 from .._progress import Progress as Progress
 
@@ -53,12 +53,8 @@ def warn(message: str) -> None:
     warnings.warn(message, RuntimeWarning, stacklevel=2)
 
 
-def warn_if_cache(client: Client, url: str, written: ObjectInfo) -> None:
-    """The response to a write needs no permission, but nodes of release 0.2.0 tell only when asked."""
-    in_cache = written.in_cache
-    with contextlib.suppress(OSError):
-        in_cache = in_cache or bool(client.is_cache(url))
-    if in_cache:
+def warn_if_cache(url: str, written: ObjectInfo) -> None:
+    if written.in_cache:
         warn(f"{url} is in a cache bucket, which can evict or lose it at any time: save to a durable bucket what you cannot recreate")
 
 

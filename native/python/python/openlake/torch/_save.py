@@ -70,7 +70,7 @@ def _write(
         return
     with progress_bar("Saving", url, sum(map(size_of, files[file])), options.has_progress) as advance:
         written = write_object(client, url, files[file], advance)
-    warn_if_cache(client, url, written)
+    warn_if_cache(url, written)
 
 
 def save_file(

@@ -269,7 +269,7 @@ def store_files(client: Client, prefix: str, saved: Files, save_id: str, options
     """Stores a model, an adapter, a tokenizer or a pipeline. Its shards have their usual names, and `save_id` in their metadata."""
     for _ in range(_MAX_ROUNDS):
         with contextlib.suppress(_Overtaken):
-            warn_if_cache(client, prefix, _save_once(Target(client, prefix), saved, save_id, options))
+            warn_if_cache(prefix, _save_once(Target(client, prefix), saved, save_id, options))
             return
     raise failed(
         f"other saves have replaced the model in {prefix} {_MAX_ROUNDS} times during this one: save from one process", "SaveConflict"

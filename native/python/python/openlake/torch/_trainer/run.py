@@ -50,7 +50,7 @@ class Run:
             raise not_found(f"the checkpoint is not saved, because {problem}: expected all of its {len(names)} files", "NoSuchKey")
         lines = [f"{name}\n" for name in sorted(names)]
         written = self.client.put_from(self.url(step, MARKER), "".join(lines).encode())
-        warn_if_cache(self.client, self.url(step), written)
+        warn_if_cache(self.url(step), written)
 
     def rotate(self, newest: int, best: int | None, limit: int) -> None:
         stored = self.stored()
