@@ -247,7 +247,7 @@ function systemTests(): readonly Defined[] {
     ...files({ stage: 'release', needs: ['root', 'images', 'npm cache'] }, /^test\/release\/(?!options\.|source-image\.|arm-)/),
     ...files({ stage: 'release', needs: ['root', 'images', 'npm cache', 'arm machine'], usesAllCores: true }, /^test\/release\/arm-/),
     ...files({ stage: 'images', needs: ['root', 'images', 'source image'] }, /^test\/release\/source-image\./),
-    ...files(upgrade, /^test\/upgrade\/(?!older-|kubernetes\.|mixed-rdma\.)/),
+    ...files(upgrade, /^test\/upgrade\/(?!kubernetes\.|mixed-rdma\.)/),
     // Beside other jobs, unoptimized nodes miss their pings during their first RDMA transfers, and these loads retry no request.
     ...files({ ...upgrade, usesAllCores: true }, /^test\/upgrade\/mixed-rdma\./),
     ...files(
@@ -257,7 +257,6 @@ function systemTests(): readonly Defined[] {
       },
       /^test\/upgrade\/kubernetes\./,
     ),
-    ...files(withReleaseBuild('upgrade', 'python', 'older releases'), /^test\/upgrade\/older-/),
     ...files(withReleaseBuild('images', 'root', 'kubernetes', 'images', 'libfabric'), images),
     ...files(verbs, /^test\/rdma\/machine\/(?!rails\.)/),
     // Beside other jobs, its eight emulated cores miss each other's pings.
@@ -295,7 +294,7 @@ function pythonPackage(): readonly Defined[] {
       { mypy: [...mypy, 'native/python/python/openlake'] },
     ),
     ...tests(
-      withNodes('python', 'python package', 'libfabric'),
+      withNodes('python', 'python package', 'libfabric', 'command-line tools'),
       /^native\/python\/tests\/(?!engines\/|gpu\/|torch\/test_(frameworks|libraries))(\w+\/)?test_(?!with_|reverse_proxies\.)\w+\.py$/,
       [packageFolder],
     ),

@@ -64,7 +64,7 @@ const ROTATING_RUST = [
 /** Every name that this file mentions, for the test that each is a job. */
 export const NAMED_JOBS: readonly string[] = [...QUICK, ...STANDARD, ...EVERY_SYSTEM_RUN, ...ROTATING_RUST];
 
-const TOO_SLOW_FOR_CI: readonly NeedName[] = ['images', 'virtual machine', 'older releases', 'gitops tools'];
+const TOO_SLOW_FOR_CI: readonly NeedName[] = ['images', 'virtual machine', 'gitops tools'];
 
 export function suiteOf(job: Omit<Job, 'suite'>): Pick<Job, 'suite' | 'share'> {
   const { name, stage, needs = [] } = job;

@@ -84,6 +84,7 @@ export async function startKubeCluster(
     readonly drives?: readonly string[];
     readonly podSecurity?: 'baseline';
     readonly releases?: RunnerOptions['releases'];
+    readonly isImageMissing?: RunnerOptions['isImageMissing'];
   },
 ): Promise<KubeCluster> {
   const namespace = await createNamespace(plane, options.podSecurity);
@@ -105,6 +106,7 @@ export async function startKubeCluster(
     network,
     applicationRoot: root,
     releases: options.releases,
+    isImageMissing: options.isImageMissing,
     entrypoint: ['node', '/app/operator/main.ts'],
   });
   for (const node of nodes) for (const drive of options.drives ?? []) mkdirSync(runner.hostFolder(node.name, drive), { recursive: true });

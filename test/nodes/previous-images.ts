@@ -4,9 +4,8 @@ import { join } from 'node:path';
 import { type ImageName, imageTag } from '../../helm/release/images.ts';
 import { version } from '../architecture/version-files.ts';
 import { buildah } from '../provision/base-images.mjs';
-import { PREVIOUS_RELEASE, releaseFolder } from '../provision/previous-release.mjs';
+import { previousFolder } from '../provision/previous-release.mjs';
 
-export const previousFolder: string = releaseFolder(PREVIOUS_RELEASE);
 const manifest = JSON.parse(readFileSync(join(previousFolder, 'package.json'), 'utf8')) as { readonly version: string };
 export const previousVersion: string = manifest.version;
 
@@ -28,8 +27,6 @@ export function writePreviousImage(name: ImageName, folder: string): string {
       cpSync(join(previousFolder, path), join(app, path), { recursive: true, verbatimSymlinks: true, filter: isNeeded });
     }
     buildah('umount', container);
-    // The present images preload a file that the previous release does not have.
-    buildah('config', '--env', 'NODE_OPTIONS=', container);
     const image = `oci:${folder}:${name}`;
     buildah('commit', '--quiet', container, image);
     return image;

@@ -8,14 +8,14 @@ import { parse } from 'yaml';
 import { version } from '../architecture/version-files.ts';
 import { inlineCommand } from '../cluster/users-page.ts';
 import { temporaryFolder } from '../node/engine/node-process.ts';
-import { PREVIOUS_RELEASE } from '../provision/previous-release.mjs';
+import { PREVIOUS_RELEASE, previousFolder } from '../provision/previous-release.mjs';
 import { waitForValue, waitUntil } from '../support/wait.ts';
 import { createLoadBucket, goOn, loadNode, type NodeLoad, onOneConnection } from '../upgrade/balanced-load.ts';
 import { type LinkedLoad, startLinkedLoad } from '../upgrade/linked-load.ts';
 import { isWhole, type Lake, lakeOn } from './lake.ts';
 import { LAN, REGISTRY } from './node-files.ts';
 import { commandsOf } from './page.ts';
-import { previousFolder, previousVersion, writePreviousImage } from './previous-images.ts';
+import { previousVersion, writePreviousImage } from './previous-images.ts';
 import { type RealNodes, sharedNodes } from './real-nodes.ts';
 
 const PAGE = 'operating/upgrading.md';
@@ -125,8 +125,9 @@ async function explain({ shell }: RealNodes): Promise<string> {
   return (await shell(queries.map((query) => `kubectl -n openlake 2>&1 ${query} || true; echo`))).stdout;
 }
 
-test(`a cluster of ${PREVIOUS_RELEASE} with linked buckets is upgraded without a failed request`, async (context) => {
-  assert.notEqual(previousVersion, version);
+const skip = version === previousVersion && `both releases have the image tag ${version}: set the next version in package.json`;
+
+test(`a cluster of ${PREVIOUS_RELEASE} with linked buckets is upgraded without a failed request`, { skip }, async (context) => {
   const page = commandsOf(PAGE, 'Upgrade a cluster').map((line) => line.trim().replace('openlakecluster lake', 'openlakecluster trial'));
   const [chart, patch] = [page.filter((line) => line.startsWith('helm ')), page.filter((line) => line.includes(' patch '))];
   assert.ok(chart.length > 0 && patch.length === 1, page.join('\n'));

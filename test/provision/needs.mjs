@@ -153,7 +153,6 @@ export const NEEDS = {
     packages: { nft: 'nftables' },
   },
   'previous release': withCargo(script('previous-release.mjs')),
-  'older releases': withCargo(script('previous-release.mjs older')),
   'language model': { after: ['python'], commands: [script('language-model.mjs')] },
   loaders: { after: ['python', 'pytorch'], commands: [script('loader-bench.mjs')] },
   'gpu libraries': { after: ['python'], commands: [script('gpu-libraries.mjs')] },

@@ -106,8 +106,8 @@ test('nodes of the release gate run the release build, and other nodes get the t
   }
 });
 
-test('the release gate has only what needs an image, a virtual machine, Argo CD, Flux or older releases, and the long search', () => {
-  const slow = new Set(['images', 'virtual machine', 'older releases', 'gitops tools']);
+test('the release gate has only what needs an image, a virtual machine, Argo CD or Flux, and the long search', () => {
+  const slow = new Set(['images', 'virtual machine', 'gitops tools']);
   const others = select('release-gate').filter(({ needs = [] }) => slow.isDisjointFrom(new Set(needs)));
   assert.deepEqual(
     new Set(others.map(({ name }) => name.replace(/ \d+$/, ''))),

@@ -1,6 +1,6 @@
 /** A remote, a linked bucket of each mode, and requests without retries that keep their links busy during an upgrade. */
 import assert from 'node:assert/strict';
-import { hash, randomBytes } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
 import type { NodeConfig } from '../../node/config/schema.ts';
 import { LINK_MODES } from '../../node/text/link-options.ts';
 import { openlake } from '../cluster/cluster.ts';
@@ -27,8 +27,8 @@ export type LinkedLoad = AsyncDisposable & {
   readonly verify: (env: Environment) => Promise<void>;
 };
 
-/** The remote listens on `address`, by default on loopback. `guard`: what a link of the older release has by default. */
-export async function startLinkedLoad(address?: string, guard = 'Uploads'): Promise<LinkedLoad> {
+/** The remote listens on `address`, by default on loopback. */
+export async function startLinkedLoad(address?: string): Promise<LinkedLoad> {
   await using stack = new AsyncDisposableStack();
   const { endpoint, keys } = stack.use(await startOrigin(address));
   const originClient = stack.use(
@@ -38,7 +38,6 @@ export async function startLinkedLoad(address?: string, guard = 'Uploads'): Prom
   const imported = randomObjects('imported/', MAX_NAMES * IMPORTED_PER_NAME, 100_000);
   const written = new Map<string, Buffer>();
   const steps = new Map<string, number>();
-  const readBuckets = new Set<string>();
   for (const mode of LINK_MODES) {
     const bucket = remote(mode.toLowerCase());
     await bucket.must('PUT', '');
@@ -56,8 +55,7 @@ export async function startLinkedLoad(address?: string, guard = 'Uploads'): Prom
     const deleted = number % 4 === 2 ? older : undefined;
     for (const bucket of UPLOADING.map((one) => new Bucket([client], one))) {
       await bucket.put(objects);
-      for (const [key, body] of Object.entries(objects)) await checkStored(bucket, key, body);
-      if (olderBody !== undefined && (await checkStored(bucket, older, olderBody))) readBuckets.add(bucket.name);
+      await bucket.assertServes({ ...objects, ...(olderBody && { [older]: olderBody }) });
       if (deleted !== undefined) await bucket.must('DELETE', deleted);
     }
     for (const [key, body] of Object.entries(objects)) written.set(key, body);
@@ -70,11 +68,9 @@ export async function startLinkedLoad(address?: string, guard = 'Uploads'): Prom
   };
 
   const verify: LinkedLoad['verify'] = async (env) => {
-    assert.deepEqual(readBuckets, new Set(UPLOADING), 'the buckets from which steps have read');
     using client = rawClient(env);
-    // 0.4.0 guarded every local copy of such a link, and a migration may depend on that.
     const { body } = await new Bucket([client], 'writeback').must('GET', '', { query: 'remote' });
-    assert.match(body.toString(), new RegExp(`<Guard>${guard}</Guard>`));
+    assert.match(body.toString(), /<Guard>Uploads<\/Guard>/);
     for (const bucket of UPLOADING) {
       const expected = { ...(bucket === 'writeback' && imported), ...Object.fromEntries(written) };
       await remoteCommand(env, ['flush', bucket]);
@@ -90,18 +86,6 @@ export async function startLinkedLoad(address?: string, guard = 'Uploads'): Prom
   const remotes = [{ name: 'origin', endpoint, ...keys }];
   const kept = stack.move();
   return { remotes, link, sync, step, verify, [Symbol.asyncDispose]: () => kept.disposeAsync() };
-}
-
-/**
- * Checks an object's ETag, and its bytes if it is uploaded. Returns whether it is. An upload replaces the object's record, and nodes up to
- * 0.5.0 can answer a GET that overlaps this with 503 (docs/operating/upgrading.md, "Upgrading from 0.5.0").
- */
-async function checkStored(bucket: Bucket, key: string, body: Buffer): Promise<boolean> {
-  const { headers } = await bucket.must('HEAD', key);
-  assert.equal(headers['etag'], `"${hash('md5', body)}"`, `${bucket.name}/${key}`);
-  const isUploaded = headers['x-amz-replication-status'] === 'COMPLETED';
-  if (isUploaded) await bucket.assertServes({ [key]: body });
-  return isUploaded;
 }
 
 async function link(env: Environment): Promise<void> {

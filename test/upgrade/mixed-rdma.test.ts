@@ -5,14 +5,14 @@ import { PREVIOUS_RELEASE } from '../provision/previous-release.mjs';
 import { eightNodes } from '../rdma/eight-nodes.ts';
 import { metricsOf, sumOf } from '../rdma/transfers.ts';
 import { waitForValue } from '../support/wait.ts';
-import { ofRelease } from './rolling-upgrade.ts';
+import { PREVIOUS_NODE } from './previous-node.ts';
 
 const DIRECTIONS = ['sent', 'received', 'delivered'];
 const isOlder = (id: number): boolean => id % 2 === 1;
 
 for (const mtls of [false, true]) {
   test(`rdma_links = "always" works in both directions with nodes of ${PREVIOUS_RELEASE}${mtls ? ', under mTLS' : ''}`, async () => {
-    await using cluster = await eightNodes({ mtls, optionsOf: (id) => (isOlder(id) ? ofRelease(PREVIOUS_RELEASE) : {}) });
+    await using cluster = await eightNodes({ mtls, optionsOf: (id) => (isOlder(id) ? PREVIOUS_NODE : {}) });
     const ids = cluster.configs.map(({ node }) => node.id);
     /** What has not yet gone by RDMA between the releases, as the requesting nodes count it. */
     const missing = async (): Promise<readonly string[]> => {

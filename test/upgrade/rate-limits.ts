@@ -1,4 +1,4 @@
-/** Rate limits during an upgrade from a release without them: they are refused while a node could not enforce them, and hold afterward. */
+/** Rate limits during an upgrade: nodes of both releases enforce them, whichever release has stored them. */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import type { NodeConfig } from '../../node/config/schema.ts';
@@ -16,7 +16,7 @@ const BUCKET_LIMIT = setting('rate-limit', '<RateLimitConfiguration><RequestsPer
 /** Several times what a node would admit at once under these limits. */
 const BURST_REQUESTS = 10;
 
-/** The user and the bucket that are to be limited, and a pair that shows each limit without the other. */
+/** The limited user, and one who shows the bucket's limit alone. */
 export type LimitSubjects = { readonly cluster: FourNodes; readonly limitedUser: Keys; readonly freeUser: Keys };
 
 type Caller = { readonly cluster: FourNodes; readonly node: NodeConfig; readonly keys: Keys };
@@ -36,56 +36,34 @@ async function burst(caller: Caller, bucket: string): Promise<string[]> {
   return [...new Set(replies.map(({ status, headers }) => `${status} ${headers[LIMIT_HEADER] ?? ''}`.trim()))];
 }
 
-async function allowAll(cluster: FourNodes, node: NodeConfig, UserName: string, PolicyName: string): Promise<void> {
-  using root = iamCaller(node, cluster.root);
-  await root.call('PutUserPolicy', { UserName, PolicyName, PolicyDocument: policyOf({ Effect: 'Allow', Action: 's3:*', Resource: '*' }) });
-}
-
 async function createUser(cluster: FourNodes, UserName: string): Promise<Keys> {
   using root = iamCaller(cluster.config, cluster.root);
   // mixed_releases.py expects only its own users under the default path.
   await root.call('CreateUser', { UserName, Path: '/limits/' });
-  await allowAll(cluster, cluster.config, UserName, 'first');
+  const PolicyDocument = policyOf({ Effect: 'Allow', Action: 's3:*', Resource: '*' });
+  await root.call('PutUserPolicy', { UserName, PolicyName: 'all', PolicyDocument });
   const key = await root.call('CreateAccessKey', { UserName });
   return { access_key: textIn(key, 'AccessKeyId'), secret_key: textIn(key, 'SecretAccessKey') };
 }
 
-async function limitUser(cluster: FourNodes, node: NodeConfig): Promise<void> {
+async function setLimits(cluster: FourNodes, node: NodeConfig): Promise<void> {
+  assert.equal((await send({ cluster, node, keys: cluster.root }, 'PUT', LIMITED_BUCKET, BUCKET_LIMIT)).status, 200);
   using root = iamCaller(node, cluster.root);
   await root.call('PutUserRateLimit', { UserName: LIMITED_USER, RequestsPerSecond: '1' });
 }
 
-export async function createLimitSubjects(cluster: FourNodes): Promise<LimitSubjects> {
+export async function createLimits(cluster: FourNodes): Promise<LimitSubjects> {
   const root = { cluster, node: cluster.config, keys: cluster.root };
   for (const bucket of [LIMITED_BUCKET, FREE_BUCKET]) {
     assert.equal((await send(root, 'PUT', bucket)).status, 200);
     assert.equal((await send(root, 'PUT', `${bucket}/object`, { body: 'content' })).status, 200);
   }
-  return { cluster, limitedUser: await createUser(cluster, LIMITED_USER), freeUser: await createUser(cluster, 'unlimited') };
-}
-
-/** The first `upgradedNodes` run the current release, and at least one other does not. */
-export async function assertLimitsAreRefused({ cluster, limitedUser }: LimitSubjects, upgradedNodes: number): Promise<void> {
-  for (const node of cluster.configs.slice(0, upgradedNodes)) {
-    await assert.rejects(limitUser(cluster, node), /InvalidAction/);
-    assert.equal((await send({ cluster, node, keys: cluster.root }, 'PUT', LIMITED_BUCKET, BUCKET_LIMIT)).code, 'NotImplemented');
-  }
-
-  const older = cluster.configs[upgradedNodes] ?? assert.fail('no older node');
-  await allowAll(cluster, older, LIMITED_USER, `after-${upgradedNodes}`);
-  const tags = setting('tagging', `<Tagging><TagSet><Tag><Key>after</Key><Value>${upgradedNodes}</Value></Tag></TagSet></Tagging>`);
-  const tagged = await send({ cluster, node: older, keys: limitedUser }, 'PUT', LIMITED_BUCKET, tags);
-  assert.ok(tagged.status < 300, tagged.body.toString());
-
-  for (const node of cluster.configs)
-    assert.deepEqual(await burst({ cluster, node, keys: limitedUser }, LIMITED_BUCKET), ['200'], node.node.name);
+  const subjects = { cluster, limitedUser: await createUser(cluster, LIMITED_USER), freeUser: await createUser(cluster, 'unlimited') };
+  await setLimits(cluster, cluster.config);
+  return subjects;
 }
 
 export async function assertLimitsHold({ cluster, limitedUser, freeUser }: LimitSubjects): Promise<void> {
-  const root = { cluster, node: cluster.config, keys: cluster.root };
-  await waitUntil('the cluster to accept a limit', async () => (await send(root, 'PUT', LIMITED_BUCKET, BUCKET_LIMIT)).status === 200);
-  await limitUser(cluster, cluster.config);
-
   for (const node of cluster.configs) {
     const isRefused = async (keys: Keys, bucket: string, limit: string): Promise<boolean> =>
       (await burst({ cluster, node, keys }, bucket)).includes(`503 ${limit}`);
@@ -93,4 +71,21 @@ export async function assertLimitsHold({ cluster, limitedUser, freeUser }: Limit
     await waitUntil(`the bucket's limit on ${node.node.name}`, () => isRefused(freeUser, LIMITED_BUCKET, 'bucket-requests'));
     assert.deepEqual(await burst({ cluster, node, keys: freeUser }, FREE_BUCKET), ['200'], node.node.name);
   }
+}
+
+/** Removes both limits through one node and sets them again through another. Every node follows each change. */
+export async function renewLimits(subjects: LimitSubjects, { removeAt, setAt }: Record<'removeAt' | 'setAt', NodeConfig>): Promise<void> {
+  const { cluster, limitedUser } = subjects;
+  assert.equal(
+    (await send({ cluster, node: removeAt, keys: cluster.root }, 'DELETE', LIMITED_BUCKET, { query: 'rate-limit' })).status,
+    204,
+  );
+  using root = iamCaller(removeAt, cluster.root);
+  await root.call('DeleteUserRateLimit', { UserName: LIMITED_USER });
+  for (const node of cluster.configs) {
+    const isFree = async (): Promise<boolean> => (await burst({ cluster, node, keys: limitedUser }, LIMITED_BUCKET)).join() === '200';
+    await waitUntil(`the limits to end on ${node.node.name}`, isFree);
+  }
+  await setLimits(cluster, setAt);
+  await assertLimitsHold(subjects);
 }

@@ -1,24 +1,19 @@
-/** A rename of the operator's ServiceAccount in an upgrade from 0.5.0, on a real API server. */
+/** A rename of the operator's ServiceAccount before the operator has recorded the teams' RoleBindings, on a real API server. */
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
-import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { TENANT_BINDINGS } from '../../../operator/api/annotations.ts';
 import { blocksOf } from '../../cluster/users-page.ts';
 import type { Json } from '../api-client.ts';
 import { type ControlPlane, startControlPlane } from '../control-plane.ts';
 import { FOUR_NODE_POOLS } from '../four-nodes.ts';
-import { helm, objectsOf, operatorChart, root } from '../helm.ts';
-
-/** 0.5.0, the last release whose operator records no RoleBindings. */
-const WITHOUT_RECORDS = '9ace3e1b';
+import { helm, objectsOf, operatorChart } from '../helm.ts';
 
 const clusterRef = { name: 'lake', namespace: 'openlake' };
 const cluster = {
   apiVersion: 'openlake.dev/v1alpha1',
   kind: 'OpenLakeCluster',
   metadata: clusterRef,
-  spec: { version: '0.5.0', pools: FOUR_NODE_POOLS },
+  spec: { version: '0.6.0', pools: FOUR_NODE_POOLS },
 };
 const user = {
   apiVersion: 'openlake.dev/v1alpha2',
@@ -47,9 +42,7 @@ describe('the chart', () => {
 
   before(async () => {
     plane = await startControlPlane();
-    execFileSync('git', ['archive', '--output', join(plane.folder, 'chart.tar'), WITHOUT_RECORDS, 'helm/operator'], { cwd: root });
-    execFileSync('tar', ['-xf', 'chart.tar'], { cwd: plane.folder });
-    assert.equal((await release('install', join(plane.folder, 'helm/operator'), '--create-namespace')).code, 0);
+    assert.equal((await release('install', operatorChart, '--create-namespace')).code, 0);
     await plane.waitForCrds();
     const team = objectsOf(blocksOf('Enable a namespace', 'docs/operating/resources.md', 'yaml').join(''));
     await plane.apply(...team, cluster, user);
@@ -72,8 +65,6 @@ describe('the chart', () => {
     await isAccepted();
     await patchBinding({ op: 'remove', path: '/subjects/1' });
 
-    const upgraded = await release('upgrade', operatorChart);
-    assert.equal(upgraded.code, 0, upgraded.stderr);
     await isRefused();
     // No operator runs here. test/kube/teams.test.ts renames one that has written the record.
     await plane.kubectlMust('-n', 'openlake', 'annotate', 'olc/lake', `${TENANT_BINDINGS}={"vision":{"name":"any","hash":"0"}}`);

@@ -70,8 +70,8 @@ export type RunnerOptions = {
   readonly releases?: Readonly<Record<string, string>> | undefined;
   /** The command of containers that name none. */
   readonly entrypoint?: readonly string[];
-  /** Images that can't be pulled. */
-  readonly isMissing?: (image: string) => boolean;
+  /** Whether the image of a pod can't be pulled. One named no-such-image never can. */
+  readonly isImageMissing?: ((pod: V1Pod) => boolean) | undefined;
   readonly network: PodNetwork;
 };
 
@@ -82,7 +82,6 @@ const nextLookMs = (): number => performance.now() + 60_000 * (1 + Math.random()
 export function startPodRunner(plane: ControlPlane, options: RunnerOptions): PodRunner {
   const { admin } = plane;
   const { network } = options;
-  const isMissing = options.isMissing ?? ((image: string) => image.includes('no-such-image'));
   const entries = new Map<string, Entry>();
   const nodeFolder = (name: string): string => path.join(plane.folder, 'nodes', name);
   const { apiServer } = network;
@@ -166,7 +165,8 @@ export function startPodRunner(plane: ControlPlane, options: RunnerOptions): Pod
     while (!entry.ending && !ended.signal.aborted) {
       try {
         const image = entry.pod.spec?.containers[0]?.image ?? '';
-        if (isMissing(image)) throw new Error(`Back-off pulling image "${image}": not found`);
+        if (image.includes('no-such-image') || options.isImageMissing?.(entry.pod) === true)
+          throw new Error(`Back-off pulling image "${image}": not found`);
         const volumes = { folders: entry.folders, sources: sourcesFor(entry.pod) };
         await makeVolumes(entry.pod, volumes);
         const host = {
