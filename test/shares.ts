@@ -37,7 +37,7 @@ export const SHARES = [
       ':!node/console/app',
       `:!${STATEMENTS}`,
       ...below('native', 'addon', 'folder', 'http', 'node', 'object', 'policy', 'qos'),
-      ...below('test', 'certificate*', 'cluster', 'node'),
+      ...below('test', 'certificate*', 'cluster', 'fixtures/old-data', 'node'),
     ],
   },
   {
@@ -63,7 +63,7 @@ export const SHARES = [
       ...inPackage('torch', 'lightning.py', 'trainer.py', 'transformers.py', '_model*', '_pretrained*', '_publish'),
       ...inPackage('_internals.py', '_invalidated_files.py', '_conditional.py', '_versions*', '_weight_names.py', '_write_quorum.py'),
       'native/python/tests/torch',
-      ...below('test', 'fixtures/old-folders.tar.xz', 'gpu'),
+      ...below('test', 'fixtures/old-folders.tar.xz', 'fixtures/old-data/*-wide.*', 'gpu'),
     ],
   },
   {

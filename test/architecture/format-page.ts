@@ -50,6 +50,9 @@ export const releasedFormats: readonly { readonly format: number; readonly commi
   { format: 2, commit: '54ac2d92', release: 'a later build that reports 0.1.0' },
   { format: 3, commit: '8ff2a777', release: '0.2.0' },
   { format: 4, commit: 'b19badb2', release: '0.3.0' },
+  { format: 4, commit: 'e84c7ed1', release: '0.4.0' },
+  { format: 4, commit: '9ace3e1b', release: '0.5.0' },
+  { format: 4, commit: '9a85f234', release: '0.6.0' },
 ];
 
 const formatRows = releasedFormats.map(({ format, commit, release }) => `| ${format} | ${commit} | ${release} |`);
@@ -64,7 +67,7 @@ little-endian unless stated otherwise.
 
 ## Format versions
 
-Every release opens the drives of all earlier releases. \`test/fixtures/old-data\` has sample drives of each format.
+Every release opens the drives of all earlier releases. \`test/fixtures/old-data\` has sample drives of each release.
 
 | Format version | Commit | Release |
 |---|---|---|

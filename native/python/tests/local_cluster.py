@@ -47,13 +47,14 @@ class RunningCluster(contextlib.AbstractContextManager):
 
 class LocalCluster:
     def __init__(self, folder, resource=RESOURCE):
+        """Without a resource, the folder must hold a cluster already."""
         self.folder = folder
         self._resource = resource
         self._killed = set()
 
     def __enter__(self):
         try:
-            self._openlake("up", "--detach", "--file", self._resource)
+            self._openlake("up", "--detach", *(["--file", self._resource] if self._resource else []))
             self.env = read_env(self.folder / "env")
             self.wait_redundant()
         except BaseException:

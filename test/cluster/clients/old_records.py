@@ -1,6 +1,6 @@
 """Checks the versions, locks, encrypted objects, settings and identities that a released version stored.
 
-Arguments: a step (`read` or `change`) and the JSON file of the fixture.
+Arguments: a step (`replay`, `read` or `change`) and the JSON file of the fixture.
 """
 
 import hashlib
@@ -13,7 +13,7 @@ from botocore.exceptions import ClientError
 
 WANTED = json.loads(Path(sys.argv[2]).read_text(encoding="utf-8"))
 s3, iam = boto3.client("s3"), boto3.client("iam")
-user = boto3.Session(WANTED["user"]["id"], WANTED["user"]["secret"])
+user = boto3.Session(WANTED["user"]["id"], WANTED["user"]["secret"]) if "user" in WANTED else None
 
 
 def outcome(call, **parameters):
@@ -33,8 +33,8 @@ def reduced(actual, recorded):
     return actual
 
 
-def replay(answers):
-    for answer in answers:
+def replay():
+    for answer in WANTED["answers"]:
         reply = getattr({"s3": s3, "iam": iam}[answer["service"]], answer["call"])(**answer["arguments"])
         if "Body" in reply:
             reply["Body"] = hashlib.sha256(reply["Body"].read()).hexdigest()
@@ -53,7 +53,7 @@ def reads(session):
 
 
 def read():
-    replay(WANTED["answers"])
+    replay()
     assert reads(user) == ["OK", "AccessDenied"]
     assert reads(assume_role()) == ["AccessDenied", "OK"]
     locked = s3.head_object(Bucket="locked", Key="kept")["VersionId"]
@@ -70,7 +70,7 @@ def change():
         tags = s3.get_object_tagging(Bucket=bucket, Key=key)["TagSet"]
         s3.put_object_tagging(Bucket=bucket, Key=key, Tagging={"TagSet": [{"Key": "changed", "Value": "yes"}]})
         s3.put_object_tagging(Bucket=bucket, Key=key, Tagging={"TagSet": tags})
-    replay(WANTED["answers"])
+    replay()
 
     # The trust policy names this user, and follows a rename.
     iam.update_user(UserName="reader", NewUserName="renamed")
@@ -81,4 +81,4 @@ def change():
     assert reads(user) == ["InvalidAccessKeyId", "InvalidAccessKeyId"]
 
 
-{"read": read, "change": change}[sys.argv[1]]()
+{"replay": replay, "read": read, "change": change}[sys.argv[1]]()

@@ -2,7 +2,8 @@
  * The drives that released versions wrote, and the checks of what a client reads from them.
  *
  * test/fixtures/old-data holds, for each released version, the data directory of a local cluster whose processes were all killed
- * while it was in use (COMMIT.tar.zst, sparse files), and what a client must read from it ever after (COMMIT.json).
+ * while it was in use (COMMIT.tar.zst, sparse files), and what a client must read from it ever after (COMMIT.json). Each began as four
+ * nodes with 2 + 2, except for `WIDE_SAMPLE`.
  */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
@@ -22,6 +23,7 @@ import {
 } from '@aws-sdk/client-s3';
 import { until } from '../../node/engine/node-process.ts';
 import { runProgram, startClusterIn, type TestCluster } from '../cluster.ts';
+import { textIn } from '../iam-requests.ts';
 import { rawClient } from '../signed-request.ts';
 
 const fixtures = join(import.meta.dirname, '..', '..', 'fixtures', 'old-data');
@@ -57,6 +59,12 @@ type Wanted = {
   readonly answers?: readonly unknown[];
   /** Texts that the document of each linked bucket contains. */
   readonly links?: Readonly<Record<string, readonly string[]>>;
+  /** The name of a cache bucket. */
+  readonly cache?: string;
+  /** The keys of a user. A sample that has them also has the buckets that old_records.py changes. */
+  readonly user?: unknown;
+  /** By name, the elements of each limit's document. */
+  readonly rateLimits?: Readonly<Record<'users' | 'buckets', Readonly<Record<string, Readonly<Record<string, string>>>>>>;
 };
 
 export function clientOf({ env }: TestCluster): S3Client {
@@ -138,7 +146,29 @@ export async function hasLinks(cluster: TestCluster, { links = {} }: Wanted): Pr
   for (const [bucket, texts] of Object.entries(links)) {
     const document = String((await raw.send('GET', `/${bucket}`, { query: 'remote' })).body);
     for (const text of texts) assert.ok(document.includes(text), `${document} lacks ${text}`);
-    assert.doesNotMatch(document, /GuardInherited/);
+    assert.equal(document.includes('GuardInherited'), texts.join().includes('GuardInherited'), document);
+  }
+}
+
+export async function hasCache(cluster: TestCluster, { cache }: Wanted): Promise<void> {
+  if (cache === undefined) return;
+  using raw = rawClient(cluster.env);
+  assert.ok('x-openlake-cache-max-bytes' in (await raw.send('HEAD', `/${cache}`)).headers, `${cache} has become a durable bucket`);
+}
+
+export async function hasRateLimits(cluster: TestCluster, { rateLimits }: Wanted): Promise<void> {
+  if (rateLimits === undefined) return;
+  const check = (document: string, rates: Readonly<Record<string, string>>): void => {
+    for (const name of ['RequestsPerSecond', 'BytesPerSecond']) assert.equal(textIn(document, name), rates[name] ?? '', document);
+  };
+  using raw = rawClient(cluster.env);
+  for (const [bucket, rates] of Object.entries(rateLimits.buckets))
+    check(String((await raw.send('GET', `/${bucket}`, { query: 'rate-limit' })).body), rates);
+  for (const [UserName, rates] of Object.entries(rateLimits.users)) {
+    const body = new URLSearchParams({ Action: 'GetUserRateLimit', Version: '2010-05-08', UserName }).toString();
+    const headers = { 'content-type': 'application/x-www-form-urlencoded' };
+    const payload = createHash('sha256').update(body).digest('hex');
+    check(String((await raw.send('POST', '/', { body, headers, payload, service: 'iam' })).body), rates);
   }
 }
 
@@ -158,9 +188,18 @@ export async function finishUploads(client: S3Client, wanted: Wanted): Promise<v
 }
 
 export async function checkRecords(cluster: TestCluster, commit: string, step: 'read' | 'change'): Promise<void> {
-  const { code, stdout, stderr } = await cluster.python('old_records.py', step, join(fixtures, `${commit}.json`));
+  const { answers, user } = wantedOf(commit);
+  if (answers === undefined) return;
+  const { code, stdout, stderr } = await cluster.python(
+    'old_records.py',
+    user === undefined ? 'replay' : step,
+    join(fixtures, `${commit}.json`),
+  );
   assert.equal(code, 0, stdout + stderr);
 }
+
+/** Eight nodes with 12 + 4, whose small objects are stored as 3 + 13. It also has rate limits, and folders of the Python package. */
+export const WIDE_SAMPLE = '9a85f234-wide';
 
 export const commits: readonly string[] = readdirSync(fixtures).flatMap((name) =>
   name.endsWith('.json') ? [basename(name, '.json')] : [],

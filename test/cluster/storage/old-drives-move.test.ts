@@ -8,7 +8,17 @@ import type { StatusReport } from '../../../operator/local/status.ts';
 import { editPools, reachedAt } from '../availability/pool-changes.ts';
 import { openlake } from '../cluster.ts';
 import { assertRight, startLoad } from '../steady-load.ts';
-import { checkRecords, clientOf, commits, finishUploads, isAsItWas, isCounted, startOldCluster, wantedOf } from './old-data.ts';
+import {
+  checkRecords,
+  clientOf,
+  commits,
+  finishUploads,
+  isAsItWas,
+  isCounted,
+  startOldCluster,
+  WIDE_SAMPLE,
+  wantedOf,
+} from './old-data.ts';
 
 const OBJECTS = 40;
 const BUCKET = 'during-the-move';
@@ -19,7 +29,7 @@ const nodesOf = ({ nodes }: StatusReport, pool: string): StatusReport['nodes'] =
 const endpointsOf = (status: StatusReport, pool: string): string[] => nodesOf(status, pool).map(({ endpoints }) => endpoints.s3);
 const pidsOf = (status: StatusReport, pool: string): unknown => nodesOf(status, pool).map(({ pid }) => pid);
 
-for (const commit of commits) {
+for (const commit of commits.filter((name) => name !== WIDE_SAMPLE)) {
   test(`everything that ${commit} wrote moves to another pool under load`, async () => {
     const wanted = wantedOf(commit);
     await using cluster = await startOldCluster(commit);
@@ -62,9 +72,9 @@ for (const commit of commits) {
       await client.send(new DeleteBucketCommand({ Bucket: BUCKET }));
       await isAsItWas(client, wanted);
       await isCounted(client, cluster, wanted);
-      if (wanted.answers !== undefined) await checkRecords(cluster, commit, 'read');
+      await checkRecords(cluster, commit, 'read');
       await finishUploads(client, wanted);
-      if (wanted.answers !== undefined) await checkRecords(cluster, commit, 'change');
+      await checkRecords(cluster, commit, 'change');
     } finally {
       client.destroy();
     }
