@@ -20,6 +20,7 @@ export function observePod(pod: V1Pod): ObservedPod {
     nodeName: spec?.nodeName ?? pinnedNode(pod),
     pool: metadata?.labels?.[`${GROUP}/pool`] ?? '',
     ...marksOf(metadata?.annotations),
+    image: spec?.containers[0]?.image,
     ready: readySinceMs !== undefined,
     readySinceMs,
     running: pod.status?.containerStatuses?.[0]?.state?.running !== undefined,

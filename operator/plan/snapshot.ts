@@ -60,6 +60,7 @@ export type ObservedPod = {
   readonly revision: string;
   /** Hashes of its restart fields (desired/revision.ts); empty if it has no such annotation. */
   readonly restartFields: string;
+  readonly image?: string | undefined;
   readonly ready: boolean;
   /** When it became ready; undefined while it is not. */
   readonly readySinceMs: number | undefined;

@@ -5,9 +5,10 @@
  *
  * 1. the one that its node reports;
  * 2. that of another pod with the same revision, and so with the same image;
- * 3. `status.version.current`, if the status lists its revision. That field keeps an old release for as long as the cluster is left alone.
+ * 3. an old `status.version.current`, if the status lists its revision. The field stays old for as long as the cluster is left alone;
+ * 4. the tag of its image, in a cluster that has been in service, unless its nodes are known to be newer than their tags.
  *
- * A pod of which none is known does not count. If it runs, no rollout deletes it before its node has answered.
+ * A pod of which none is known does not count, so that a new cluster whose pods cannot start can be corrected.
  */
 import { isSupported, isTooOld, OLDEST_RELEASE } from '../../../node/text/release.ts';
 import type { ClusterSpec } from '../../api/cluster.ts';
@@ -24,14 +25,20 @@ export type OldNodes = {
 
 type Place = { readonly name: string; readonly namespace: string };
 
+/** For an image with a digest, a text that names no release. */
+const tagOf = ({ image }: Pick<ObservedPod, 'image'>): string | undefined => image?.split(':').at(-1);
+
 /** Undefined if the cluster has none. */
 export function findOldNodes(snapshot: Snapshot, spec: Pick<ClusterSpec, 'version'> | undefined): OldNodes | undefined {
   const reports = reportsOf(snapshot);
-  const { members = [], version } = snapshot.cluster.status;
+  const { members = [], version, bootstrapped = false } = snapshot.cluster.status;
+  const trustsTags = bootstrapped && !(isSupported(version?.current) && isTooOld(version?.target));
   const releaseOf = (pod: ObservedPod): string | undefined => {
     const alike = reports.filter(({ revision }) => revision === pod.revision);
     const report = alike.find(({ nodeName }) => nodeName === pod.nodeName) ?? alike[0];
-    return report?.release ?? (members.some(({ revision }) => revision === pod.revision) ? version?.current : undefined);
+    if (report !== undefined) return report.release;
+    if (isTooOld(version?.current) && members.some(({ revision }) => revision === pod.revision)) return version?.current;
+    return trustsTags ? tagOf(pod) : undefined;
   };
   const pods = livingPods(snapshot).map((pod) => ({ nodeName: pod.nodeName, release: releaseOf(pod) }));
   const old = [...reports, ...pods].filter(({ release }) => isTooOld(release));
@@ -63,8 +70,7 @@ export function checkRelease(snapshot: Snapshot, spec: ClusterSpec, old: OldNode
 
 /** A tag that the pods have already proves nothing, but a change from a supported tag to an old one does. */
 function isRollback({ children }: Snapshot, { version, image }: ClusterSpec): boolean {
-  const tags = children.map((child) => child.image?.split(':').at(-1));
-  return image.digest === undefined && isTooOld(version) && tags.some(isSupported);
+  return image.digest === undefined && isTooOld(version) && children.map(tagOf).some(isSupported);
 }
 
 /** The two ways to upgrade old nodes. */

@@ -54,6 +54,16 @@ test('one old node suffices, also after it has stopped answering', () => {
   assert.notEqual(stalled(planPass({ ...silent, pods: pods.slice(0, 3) })), HELD);
 });
 
+test('a pod that has never answered counts by its tag, unless the cluster is new, or its nodes are newer than their tags', () => {
+  const pods = running.pods.map((pod, id) => (id === 3 ? { ...pod, revision: 'earlier', image: `node:${OLD}`, running: false } : pod));
+  const mixed = reporting({ ...running, pods }, '0.6.0', '0.6.0', '0.6.0');
+  assert.deepEqual([planPass(mixed).actions, stalled(planPass(after(mixed)))], [[], HELD]);
+  for (const change of [{ bootstrapped: false }, { version: { target: '0.0.1', current: '0.6.0' } }]) {
+    const cluster = { ...mixed.cluster, status: { ...mixed.cluster.status, ...change } };
+    assert.notEqual(stalled(planPass({ ...mixed, cluster })), HELD, JSON.stringify(change));
+  }
+});
+
 test('old pods count while they are down or terminating, and while the spec is invalid', () => {
   for (const change of [{}, { running: false }, { deletedAtMs: NOW_MS }]) {
     const silent = { ...reporting(held), pods: held.pods.slice(3).map((pod) => ({ ...pod, ...change })) };
