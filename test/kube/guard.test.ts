@@ -14,10 +14,23 @@ async function startWith(pools: readonly object[]): Promise<{ readonly cluster: 
   return { cluster, operator };
 }
 
-async function guardOn(cluster: KubeCluster, index: number): Promise<V1Pod> {
+async function guardsOf(cluster: KubeCluster): Promise<readonly V1Pod[]> {
   const query = `labelSelector=${encodeURIComponent('app.kubernetes.io/name=openlake-guard')}`;
   const { items } = await cluster.plane.admin.must<V1PodList>('GET', `/api/v1/namespaces/${cluster.namespace}/pods?${query}`);
-  const pod = items.find((candidate) => candidate.spec?.nodeName === cluster.nodes[index]?.name);
+  return items;
+}
+
+/** The distinct paths. */
+async function probesOf(cluster: KubeCluster): Promise<string> {
+  return [...new Set((await guardsOf(cluster)).map(({ spec }) => spec?.containers[0]?.readinessProbe?.httpGet?.path))].join();
+}
+
+async function readyGuards(cluster: KubeCluster): Promise<number> {
+  return (await guardsOf(cluster)).filter(({ status }) => status?.containerStatuses?.[0]?.ready === true).length;
+}
+
+async function guardOn(cluster: KubeCluster, index: number): Promise<V1Pod> {
+  const pod = (await guardsOf(cluster)).find((candidate) => candidate.spec?.nodeName === cluster.nodes[index]?.name);
   assert.ok(pod !== undefined, `there is no guard on node ${index}`);
   return pod;
 }
@@ -64,6 +77,24 @@ describe('the drain guard', () => {
     pod.start();
     await cluster.waitUntil('the budget to allow one again', async () => (await allowed()) === 1);
     await cluster.waitUntil('an eviction to be allowed', async () => (await evict(1)) === 201);
+  });
+
+  test('an operator with another probe replaces no guard while a drain waits, and all of them afterwards', async () => {
+    const probes = (): Promise<string> => probesOf(cluster);
+    const patch = [{ op: 'replace', path: '/spec/template/spec/containers/0/readinessProbe/httpGet/path', value: '/wholez' }];
+    const target = ['deployment/minimal-guard', '-n', cluster.namespace];
+    await cluster.plane.kubectlMust('patch', ...target, '--type=json', '--patch', JSON.stringify(patch));
+    await cluster.waitUntil('guards with the alias', async () => (await probes()) === '/wholez' && (await allowed()) === 1);
+    const pods = [2, 3].map((index) => cluster.runner.podOn(cluster.nodes[index]?.name ?? ''));
+    await Promise.all(pods.map((pod) => pod.hold()));
+    await cluster.waitUntil('two guards to fail', async () => (await readyGuards(cluster)) <= 2);
+
+    await cluster.startOperator();
+    await cluster.waitFor('a pass of the operator', (status) => /^[0-2]\/4$/.test(status.membersReady ?? ''));
+    const { stdout } = await cluster.plane.kubectl('get', ...target, '-o', 'jsonpath={..readinessProbe.httpGet.path}');
+    assert.deepEqual([stdout, await evict(0), await evict(2)], ['/wholez', 429, 429]);
+    for (const pod of pods) pod.start();
+    await cluster.waitUntil('guards with the new probe', async () => (await probes()) === '/redundancyz' && (await allowed()) === 1);
   });
 });
 
