@@ -67,7 +67,7 @@ async function readQuota(access: S3Access, name: string): Promise<Pick<BucketSum
   return { maxObjects: numberIn(quota.text('MaxObjects')), maxBytes: numberIn(quota.text('MaxBytes')) };
 }
 
-/** Usage and quotas need neither the permission for the other settings, nor a release that has them. */
+/** Usage and quotas need neither the permission for the other settings, nor a server that has them. */
 function skipSetting(error: unknown): undefined {
   if (![403, 404, 501].includes(errorResponseOf(error)?.status ?? 0)) throw error;
 }

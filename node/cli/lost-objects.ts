@@ -14,16 +14,15 @@ async function listKind(get: Get, { set, bucket, kind }: Omit<RemainsQuery, 'aft
   const print = (line: object): void => console.log(JSON.stringify({ bucket, ...line }));
   for (let after: string | null = ''; after !== null;) {
     const page: RemainsView = await get(`/v1/remains?${new URLSearchParams({ set: String(set), bucket, kind, after })}`);
-    if (page.uploads === undefined && !isLatest) throw new Error('the node runs a release that lists only current objects');
     for (const { key, size, versionId = 'null' } of page.objects) {
       print(isLatest && versionId === 'null' ? { key, size } : { key, size, versionId, isLatest });
       totals[isLatest ? 'objects' : 'versions'] += 1;
       totals[isLatest ? 'bytes' : 'versionBytes'] += size;
     }
-    for (const { key, versionId } of page.deleteMarkers ?? []) print({ key, size: 0, versionId, isLatest, isDeleteMarker: true });
-    for (const { key, uploadId } of page.uploads ?? []) print({ key, size: 0, uploadId });
-    totals.markers += page.deleteMarkers?.length ?? 0;
-    totals.uploads += page.uploads?.length ?? 0;
+    for (const { key, versionId } of page.deleteMarkers) print({ key, size: 0, versionId, isLatest, isDeleteMarker: true });
+    for (const { key, uploadId } of page.uploads) print({ key, size: 0, uploadId });
+    totals.markers += page.deleteMarkers.length;
+    totals.uploads += page.uploads.length;
     after = page.next;
   }
 }

@@ -35,7 +35,7 @@ export type BucketLoad = LoadRates & { readonly name: string };
 
 export type LoadSummary = {
   readonly periodSeconds: number;
-  /** Nodes whose load is missing, because they did not respond or run a release that does not count it. */
+  /** Nodes whose load is missing, because they did not respond. */
   readonly missingNodes: number;
   /** In turn the next by requests, by bytes and by refusals. */
   readonly users: readonly UserLoad[];

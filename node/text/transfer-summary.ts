@@ -36,7 +36,7 @@ export type FlowSummary = {
 
 export type TransferSummary = {
   periodSeconds: number;
-  /** Nodes whose bytes are missing, because they did not respond or run a release that does not count them. */
+  /** Nodes whose bytes are missing, because they did not respond. */
   missingNodes: number;
   /** Those that carried bytes. */
   flows: FlowSummary[];

@@ -109,7 +109,6 @@ export const Remote = Type.Object(
         description: 'Region that requests are signed for. Defaults to `auto` for `GCS` and `R2`, otherwise to `us-east-1`.',
       }),
     ),
-    // These have no defaults in the schema: older nodes ignore all remotes if one has a key that they do not know.
     addressing: Type.Optional(
       Type.Enum(ADDRESSING_STYLES, {
         description:

@@ -5,7 +5,7 @@ import type { OpenLakeCluster } from '../api/cluster.ts';
 import { type ConsoleSpec, consolePortOf, publicUrlsOf } from '../api/console.ts';
 import { childMetadata, consoleName, selectorLabels } from './names.ts';
 
-/** Undefined if all keys have their defaults, so that nodes of earlier releases have nothing to report as unsupported. */
+/** Undefined if all keys have their defaults. */
 export function consoleTable(
   spec: ConsoleSpec,
   from: { readonly clientSecret: string | undefined; readonly sharesAddress: boolean },

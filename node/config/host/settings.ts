@@ -52,7 +52,7 @@ export function hostSettings(config: NodeConfig, wishes?: HostWishes): HostSetti
   };
 }
 
-/** What the file asks of the layout. Empty for a file that earlier releases accept, whose settings must equal theirs. */
+/** What the file asks of the layout. Empty for a file with only the default pool: the hosts of all supported releases must agree on that. */
 export function wishSettings({ pools, layoutHost, writeOff }: HostWishes): HostSettings {
   const isPlain = pools.every(({ name, weight, decommission }) => name === DEFAULT_POOL && weight === DEFAULT_WEIGHT && !decommission);
   const described = (isPlain ? [] : pools).map(({ name, sets, weight, decommission }) => [

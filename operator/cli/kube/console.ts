@@ -56,7 +56,7 @@ export async function forwardConsole(access: Access, { name, opensBrowser, print
   const s3 = await forwardPort(target, cluster.spec.network.s3Port);
   try {
     if (!(await responds(page.port))) {
-      throw new LocalError(`Cannot reach the console of ${title} on port ${port}: expected running nodes of a release with the console`);
+      throw new LocalError(`Cannot reach the console of ${title} on port ${port}: expected running nodes`);
     }
     const interrupted = Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')]);
     const url = `http://127.0.0.1:${page.port}/?s3Port=${s3.port}`;

@@ -71,7 +71,7 @@ export function readOtherDocuments(source: ResourceSource | undefined): OtherDoc
   return { buckets: [...buckets.values()], users, secrets, notes };
 }
 
-/** The resource with these of its other documents, as one document for a supervisor. Those of older releases accept no list. */
+/** The resource with these of its other documents, as one document for a supervisor. */
 export function joinDocuments({ document }: ResourceSource, { buckets, secrets }: Pick<OtherDocuments, 'buckets' | 'secrets'>): unknown {
   const others = [...buckets, ...secrets.map(({ name, data }) => ({ kind: 'Secret', metadata: { name }, stringData: data }))];
   return others.length === 0 ? document : { kind: 'List', items: [document, ...others] };

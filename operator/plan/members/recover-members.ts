@@ -24,8 +24,7 @@ type Recovered = { readonly members: readonly MemberStatus[]; readonly layout: L
 export function recoverMembers(draft: Draft, cluster: PlacedCluster): boolean {
   if (cluster.layout.provisional !== true) return false;
   const { snapshot, findings, status } = draft;
-  // A node that has started its data plane is of a release that reads no layout from its drives.
-  const silent = cluster.members.filter(({ id }) => (snapshot.answers.get(id)?.surveys ?? snapshot.answers.get(id)?.info) === undefined);
+  const silent = cluster.members.filter(({ id }) => snapshot.answers.get(id)?.surveys === undefined);
   if (silent.length > 0) {
     const names = silent.map(({ nodeName }) => nodeName).join(', ');
     findings.Reconciling = yes('Progressing', `waiting for ${names} to report the layout that their drives store`);

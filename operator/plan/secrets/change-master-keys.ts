@@ -1,8 +1,7 @@
 /**
  * The step for encryption at rest: manages the master key Secrets and distributes the keys to the nodes.
  *
- * Any node may read an object that another node encrypted. A key is therefore used only once all nodes have it, and a cluster gets its
- * first key only once all nodes run a release that supports encryption.
+ * Any node may read an object that another node encrypted. A new key is therefore used only once all nodes have it.
  */
 import { type MasterKey, masterKeysOf, writeMasterKey } from '../../../node/config/master-keys.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
@@ -60,11 +59,6 @@ export function orderKeys(
   const { applied, wanted } = from;
   const running = from.members.filter(({ pod }) => pod?.running === true);
   const known = running.map(({ answer }) => answer?.config?.masterKeys);
-  const isInUse = known.some((ids) => ids !== undefined && ids.length > 0);
-  const isUnderstood = known.every((ids) => ids !== undefined);
-  const areOlder = running.some(({ answer }) => answer?.config !== undefined && answer.config.masterKeys === undefined);
-  // Keys that were already applied stay, whether or not the nodes respond.
-  if (!isInUse && (applied.length === 0 ? !isUnderstood : areOlder)) return { keys: [] };
   const last = applied[0]?.id;
   const next = wanted ?? last ?? keys[0]?.id;
   const late = running.filter((_, index) => !known[index]?.includes(next ?? ''));

@@ -157,7 +157,7 @@ test('a node that does not report its cores is named, and limited by their mean'
       return node.profile.id === 1 ? { ...node, usage } : node;
     }),
   };
-  assert.match(reportText(reportOf(mixed)), /n1 kept its 8 data plane threads 95% busy.*can go unnoticed on n1: earlier releases/s);
+  assert.match(reportText(reportOf(mixed)), /n1 kept its 8 data plane threads 95% busy.*can go unnoticed on n1: systems other/s);
 });
 
 test('a node that answers its peers slowly is named by small reads, whose round trips vary little', () => {

@@ -75,23 +75,16 @@ test('a new cluster starts with a master key', () => {
   assert.deepEqual(third.status.masterKeys, ['generated']);
 });
 
-test('a cluster that exists gets one when all of its nodes know of such keys, and no pod restarts', () => {
+test('a cluster that exists gets one, and no pod restarts', () => {
   const old = runningWithout();
   const first = planPass(old);
   assert.ok(kinds(first).includes('create Secret sample-master-key-cccccccc'));
-  const mixed = after(old, first, [[], [], undefined, []]);
-  assert.equal(filesOf(planPass(mixed))[LATER_FILE], undefined);
-  assert.equal(condition(planPass(mixed).status, 'Reconciling'), 'False UpToDate');
-  const upgraded = after(mixed, planPass(mixed), same([]));
-  const told = planPass(upgraded);
+  const told = planPass(after(old, first, same([])));
   assert.deepEqual(idsIn(filesOf(told)), ['generated']);
   assert.deepEqual(
     kinds(told).filter((kind) => kind === 'delete-pod'),
     [],
   );
-  // Where nodes are older than the operator from the beginning, the key waits too.
-  const older = after(upgraded, told, same(undefined));
-  assert.deepEqual(idsIn(filesOf(planPass(older))), []);
 });
 
 test('a new key is made by its name, and is for new objects when all nodes have it', () => {

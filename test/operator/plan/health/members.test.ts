@@ -44,15 +44,9 @@ test('a member whose drives share a disk serves, and reports that once', () => {
   assert.deepEqual([state, reason, message], ['Serving', 'DrivesAtRisk', `${shared}; /mnt/d1 lies on the thin pool vg-pool-tpool`]);
 });
 
-test('a member whose budget is too small for its drives serves, and names the value to set', () => {
-  const { state, reason, message = '' } = describe([[]], { recommendedMemoryBytes: 30 * 2 ** 30 });
+test('a member whose budget is too small serves, and names the value to set', () => {
+  const { state, reason, message = '' } = describe([[]], { memoryShortage: { neededBytes: 16 * 2 ** 30, purpose: 'its peers' } });
   assert.deepEqual([state, reason], ['Serving', 'MemoryTooSmall']);
-  assert.match(message, /spec\.io\.memory .* set it to 30Gi/);
-});
-
-test('the need of its whole layout comes before that of its drives', () => {
-  const memoryShortage = { neededBytes: 16 * 2 ** 30, purpose: 'its peers' };
-  const { message } = describe([[]], { recommendedMemoryBytes: 9 * 2 ** 30, memoryShortage });
   assert.equal(message, 'spec.io.memory is too small for its peers: set it to 16Gi, which restarts the pods');
 });
 

@@ -69,6 +69,8 @@ test('a node of a decommissioned pool is no spare until it is labeled as wiped',
 
 test('an added pool leaves a node to the replacement that waits for it', () => {
   const fleet = new GrowingFleet();
+  // Without this member, the set cannot spare the one to replace.
+  fleet.away.add(2);
   const members = [{ id: 1, incarnation: 1, nodeName: 'node-5' }];
   fleet.snapshot = withSpec(fleet.snapshot, (spec) => Object.assign(spec, { replacement: { members } }));
   fleet.setPools(P0, P1);
