@@ -55,7 +55,7 @@ test('status names an unconfirmed expiration and an inherited guard', async () =
   const linkReport = { isGuardInherited: true, unconfirmedExpirations: link.remoteExpirations.slice(1) };
   await using endpoint = await serve(new Map([['data', { ...emptyBucket(), link, linkReport }]]));
   const { stdout } = await endpoint.run('remote status data');
-  assert.match(stdout, /^Guard: +All\n +from release 0\.4\.0 .* --guard All$/m);
+  assert.match(stdout, /^Guard: +All\n +inherited from an earlier release: .* --guard All$/m);
   assert.match(stdout, /^Unconfirmed: +logs\/=2h: /m);
 });
 
