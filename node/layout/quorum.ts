@@ -103,7 +103,8 @@ export function defaultCoding(nodes: number, drivesPerNode: number): Coding | un
 }
 
 /**
- * The most space-efficient coding of a pool of `nodes` with `drivesPerNode` drives each. Stored pools of release 0.1.0 have it as their default.
+ * The most space-efficient coding of a pool of `nodes` with `drivesPerNode` drives each.
+ * Stored pools of release 0.1.0 have it as their default.
  *
  * For each set size up to 16 that divides the number of drives, takes the smallest parity of at least 2 with which writes tolerate the loss
  * of one node. A version that is stored on only W slots may be unreadable after the loss of a further node; a rolling restart waits until

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ENDPOINT_BYTES } from '../../node/rdma/endpoint-memory.ts';
 import { RDMA_QUARANTINE_MS } from '../../node/rdma/quarantine.ts';
+import { OLDEST_RELEASE } from '../../node/text/release.ts';
 import { readSource } from './sources.ts';
 
 function numberIn(path: string, pattern: RegExp): number {
@@ -10,6 +11,10 @@ function numberIn(path: string, pattern: RegExp): number {
   assert.ok(digits !== undefined, `${path} does not match ${pattern.source}`);
   return Number(digits);
 }
+
+test('the operator and the handshake name the same oldest release', () => {
+  assert.equal(/const OLDEST_RELEASE: &str = "(.*)";/.exec(readSource('native/peer/src/handshake/versions.rs'))?.[1], OLDEST_RELEASE);
+});
 
 test('clients are told the quarantine that the leases are built for', () => {
   const seconds = numberIn('native/peer/src/rdma/client_region.rs', /const RDMA_QUARANTINE: Duration = Duration::from_secs\((\d+)\);/);

@@ -176,9 +176,9 @@ test('force reaches the data plane, and a node that lacks an operation is named 
     },
   });
   for (const line of ['link data', 'link data --force']) assert.equal((await endpoint.run(`remote ${line}`)).code, 0);
-  assert.match((await endpoint.run('remote sync data --force')).stderr, /older release lack sync --force/);
-  assert.match((await endpoint.run('remote verify data --repair --force')).stderr, /older release lack verify --force/);
+  assert.match((await endpoint.run('remote sync data --force')).stderr, /nodes all run OpenLake 0\.6\.0 or newer/);
+  assert.match((await endpoint.run('remote verify data --repair --force')).stderr, /nodes all run OpenLake 0\.6\.0 or newer/);
   const verify = await endpoint.run('remote verify data');
   assert.deepEqual([verify.code, verify.stdout, forced], [1, '', [false, true, true, true, false]]);
-  assert.match(verify.stderr, /older release lack verify/);
+  assert.match(verify.stderr, /nodes all run OpenLake 0\.6\.0 or newer/);
 });

@@ -89,17 +89,11 @@ test('a resource may request it at any time: a running cluster keeps serving, a 
   assert.match(message(without.status, 'CertificatesValid'), /is not set, and cert-manager.* is not installed/);
 });
 
-test("cert-manager never overwrites a user's Secret, and nodes without TLS support get no TLS settings", () => {
+test("cert-manager never overwrites a user's Secret", () => {
   const chosen = passes(place(freshSnapshot()), 3);
   const taken = { ...chosen, secrets: [...chosen.secrets, { ...issue(planPass(chosen)), labels: { [REQUEST_LABEL]: 'x' } }] };
   assert.equal(isRequested(taken), true);
   const foreign = { ...chosen, secrets: [...chosen.secrets, { ...issue(planPass(chosen)), labels: {} }] };
   assert.equal(isRequested(foreign), false);
   assert.match(message(planPass(foreign).status, 'CertificatesValid'), /sample-s3-tls exists and was not requested by this resource/);
-  const config = { hash: '', epoch: 1, restartKeys: [], refusal: '' };
-  for (const older of [config, { ...config, later: { hash: '', ignored: ['s3_tls'] } }]) {
-    const answers = new Map([[0, { info: undefined, view: undefined, error: undefined, config: older }]]);
-    const { status } = planPass({ ...taken, answers });
-    assert.deepEqual([status.s3Certificate, status.certificates], [undefined, undefined]);
-  }
 });

@@ -48,15 +48,15 @@ function checkFiles(pass: Pass): void {
   }
 }
 
-/** The snapshot after a pass was carried out. `ignored`: keys that the nodes do not know. */
-function carried(snapshot: Snapshot, pass: Pass, nodes: { readonly read: boolean; readonly ignored?: readonly string[] }): Snapshot {
+/** The snapshot after a pass was carried out. */
+function carried(snapshot: Snapshot, pass: Pass, nodes: { readonly read: boolean }): Snapshot {
   const files = filesOf(pass);
   const next = carryOut(snapshot, pass);
   const appliedLaterHash = hashOfLaterKeys(files[LATER_FILE]);
   const applied = { applied: readAppliedSecrets(files), appliedHashes: readAppliedHashes(files), appliedLaterHash };
   if (!nodes.read) return { ...next, ...applied };
   const options = { away: new Set<number>(), nowMs: snapshot.nowMs, hashes: configHashes(pass.actions) };
-  const later = { hash: appliedLaterHash, ignored: [...(nodes.ignored ?? [])] };
+  const later = { hash: appliedLaterHash, ignored: [] };
   const withLater = ([id, answer]: [number, ObservedAnswer]): [number, ObservedAnswer] => [
     id,
     answer.config === undefined || appliedLaterHash === '' ? answer : { ...answer, config: { ...answer.config, later } },
@@ -87,8 +87,6 @@ test('a running cluster comes to require TLS of clients and goes back, and no po
     conditionText(waiting.status, 'Reconciling'),
     /^True SwitchingTls: waiting until all nodes accept S3 clients with and without TLS: .* member 0/,
   );
-  const older = planPass(carried(snapshot, accept, { read: true, ignored: ['s3_tls'] }));
-  assert.equal(tableOf(older)?.mode, 'accept', 'an older node knows no such table');
 
   snapshot = carried(snapshot, accept, { read: true });
   const require = planPass(snapshot);
