@@ -4,7 +4,7 @@
  * It mirrors the rules of the data plane's TLS (rustls with ring): signature algorithms, key types, chain length and CA constraints. A test
  * compares the two, and a node also tries certificates in the data plane before it uses them.
  */
-import type { X509Certificate } from 'node:crypto';
+import { createPublicKey, type X509Certificate } from 'node:crypto';
 import { type CertificateFields, certificateFields } from './certificate-fields.ts';
 import { areNamesAllowed } from './certificate-names.ts';
 
@@ -21,36 +21,7 @@ export type Chain = {
 const LONGEST_CHAIN = 6;
 /** Both sides of a link are client and server. */
 export const PURPOSES = { clientAuth: '1.3.6.1.5.5.7.3.2', serverAuth: '1.3.6.1.5.5.7.3.1' } as const;
-
-const RSA = '06092a864886f70d0101010500';
-const P256 = '06072a8648ce3d020106082a8648ce3d030107';
-const P384 = '06072a8648ce3d020106052b81040022';
-const ED25519 = '06032b6570';
-export const KEYS: readonly string[] = [RSA, P256, P384, ED25519];
-
-/** RSA-PSS with as many bytes of salt as the hash has, which the parameters name twice. */
-function pss(hash: string, saltBytes: string): string {
-  const sha = `300d060960864801650304020${hash}0500`;
-  return `06092a864886f70d01010a3034a00f${sha}a11c301a06092a864886f70d010108${sha}a2030201${saltBytes}`;
-}
-
-/** Identifiers of signatures with the keys that make them. */
-const SIGNATURES: Readonly<Record<string, readonly string[]>> = {
-  [ED25519]: [ED25519],
-  // ECDSA with SHA-256 and SHA-384.
-  '06082a8648ce3d040302': [P256, P384],
-  '06082a8648ce3d040303': [P256, P384],
-  // RSA with SHA-256, SHA-384 and SHA-512; some leave out the empty parameters.
-  '06092a864886f70d01010b0500': [RSA],
-  '06092a864886f70d01010c0500': [RSA],
-  '06092a864886f70d01010d0500': [RSA],
-  '06092a864886f70d01010b': [RSA],
-  '06092a864886f70d01010c': [RSA],
-  '06092a864886f70d01010d': [RSA],
-  [pss('1', '20')]: [RSA],
-  [pss('2', '30')]: [RSA],
-  [pss('3', '40')]: [RSA],
-};
+const CURVES: readonly unknown[] = ['prime256v1', 'secp384r1'];
 
 /** Builds the paths from a certificate to the trusted CAs. */
 export function followChain(certificate: X509Certificate, options: ChainOptions): Chain {
@@ -104,34 +75,42 @@ function hasSigned(issuer: Step, issued: Step): boolean {
 
 /** Why peers would reject the step from the end of `path` to its issuer. */
 function whyNot({ certificate, fields }: Step, path: readonly Step[]): string | undefined {
-  const { signatureAlgorithm } = (path.at(-1) as Step).fields;
-  const keys = SIGNATURES[signatureAlgorithm];
-  if (keys === undefined) return 'has a signature algorithm other than Ed25519, or ECDSA or RSA with SHA-256, SHA-384 or SHA-512';
+  if (!(path.at(-1) as Step).fields.isSignatureSupported)
+    return 'has a signature algorithm other than Ed25519, or ECDSA or RSA with SHA-256, SHA-384 or SHA-512';
   const key = certificate.publicKey;
   const { modulusLength = 0, publicExponent = 0n } = key.asymmetricKeyDetails ?? {};
   const isWrongRsa =
     key.asymmetricKeyType === 'rsa' && (modulusLength < 2048 || modulusLength > 8192 || !isSoundExponent(publicExponent, 3n));
-  if (!keys.includes(fields.keyAlgorithm) || isWrongRsa)
+  if (!hasSupportedKey(certificate, fields) || isWrongRsa)
     return `is signed by a key that is not Ed25519, on P-256 or P-384, or RSA of 2048 to 8192 bits: ${describeKey(certificate)}`;
-  if (!path.every((step) => areNamesAllowed(fields.nameConstraints, step.fields)))
+  if (!path.every((step) => areNamesAllowed(fields.nameConstraints, step.fields.names)))
     return 'has a name that violates the name constraints of its CA';
   return undefined;
 }
 
 /** The additional requirements for intermediate CAs. */
-function whyNotBetween({ fields }: Step, path: readonly Step[]): string | undefined {
+function whyNotBetween({ certificate, fields }: Step, path: readonly Step[]): string | undefined {
   if (!fields.isCa) return 'was issued by a certificate that is not a CA';
   if (path.length - 1 > fields.pathLength) return 'has a chain that exceeds a CA path length constraint';
   if (!allowsLinks(fields)) return 'was issued by a CA whose extended key usage lacks clientAuth or serverAuth';
-  const periods = [fields, ...path.map((step) => step.fields)];
-  const begin = Math.max(...periods.map(({ validFromMs }) => validFromMs));
-  const end = Math.min(...periods.map(({ validUntilMs }) => validUntilMs));
+  const periods = [certificate, ...path.map((step) => step.certificate)];
+  const begin = Math.max(...periods.map(({ validFromDate }) => validFromDate.getTime()));
+  const end = Math.min(...periods.map(({ validToDate }) => validToDate.getTime()));
   return begin > end ? 'has a validity period that does not overlap with those of its intermediate CAs' : undefined;
 }
 
 /** Whether both uses are allowed. */
 export function allowsLinks({ purposes }: CertificateFields): boolean {
   return purposes === undefined || Object.values(PURPOSES).every((purpose) => purposes.includes(purpose));
+}
+
+/** Whether the data plane knows the type of the key and its encoding. */
+export function hasSupportedKey({ publicKey }: X509Certificate, { key }: CertificateFields): boolean {
+  const type = publicKey.asymmetricKeyType;
+  if (type !== 'ed25519' && type !== 'rsa' && !CURVES.includes(publicKey.asymmetricKeyDetails?.namedCurve)) return false;
+  // JWK has neither compressed points nor curves by their parameters, so the way through it yields the standard encoding.
+  const standard = createPublicKey({ key: publicKey.export({ format: 'jwk' }), format: 'jwk' });
+  return standard.export({ type: 'spki', format: 'der' }).equals(key);
 }
 
 /** Odd, and small enough for fast verification. */

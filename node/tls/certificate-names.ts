@@ -1,11 +1,8 @@
 /** Matches subject alternative names against a node, and against the name constraints of a CA. Pure. */
-import type { CertificateFields } from './certificate-fields.ts';
-import { type DerElement, notDer, readDer } from './der.ts';
+import type { X509Certificate } from 'node:crypto';
+import type { GeneralName, GeneralSubtree, NameConstraints } from '@peculiar/asn1-x509';
+import ipaddr from 'ipaddr.js';
 
-const DNS = 0x82;
-const ADDRESS = 0x87;
-/** The subject itself counts as such a name. */
-const DIRECTORY = 0xa4;
 const LABEL = /^(?!-)[a-z0-9_-]{1,63}(?<!-)$/;
 const LONGEST_NAME = 253;
 
@@ -15,56 +12,35 @@ export function isHostName(name: string): boolean {
   return name.length <= LONGEST_NAME && labels.every((label) => LABEL.test(label)) && !/^\d+$/.test(labels.at(-1) ?? '');
 }
 
-/** Whether one of the certificate's names matches `wanted`, exactly or by a wildcard in the first label. */
-export function isForName({ names }: CertificateFields, wanted: string): boolean {
-  if (!isHostName(wanted)) return false;
-  const [, ...parents] = wanted.toLowerCase().split('.');
-  const accepted = parents.length >= 2 ? [wanted.toLowerCase(), `*.${parents.join('.')}`] : [wanted.toLowerCase()];
-  return names.some(({ tag, content }) => tag === DNS && accepted.includes(content.toString('latin1').toLowerCase()));
+/** Whether one of the certificate's alternative names matches `wanted`, exactly or by a wildcard as the first label. */
+export function isForName(certificate: X509Certificate, wanted: string): boolean {
+  return isHostName(wanted) && certificate.checkHost(wanted, { subject: 'never', partialWildcards: false }) !== undefined;
 }
 
-/** Whether a CA with these name constraints may issue this certificate. Constraints that cannot be evaluated reject it. */
-export function areNamesAllowed(constraints: Buffer | undefined, certificate: CertificateFields): boolean {
-  if (constraints === undefined) return true;
-  try {
-    return validateNames(readDer(constraints), [...certificate.names, { tag: DIRECTORY, content: certificate.subject }]);
-  } catch {
-    return false;
-  }
-}
-
-function validateNames(subtrees: readonly DerElement[], names: readonly DerElement[]): boolean {
-  const [permitted, excluded] = [0xa0, 0xa1].map((tag) => subtrees.filter((subtree) => subtree.tag === tag).flatMap(readSubtrees));
+/** Whether a CA with these name constraints may issue a certificate with these names. Constraints that cannot be evaluated reject it. */
+export function areNamesAllowed(constraints: NameConstraints | undefined, names: readonly GeneralName[]): boolean {
   return names.every((name) => {
-    const sameKind = (bases: readonly DerElement[] | undefined): readonly DerElement[] =>
-      (bases ?? []).filter(({ tag }) => tag === name.tag);
-    const allowed = sameKind(permitted);
-    if (allowed.length > 0 && !allowed.some((base) => covers(base, name) === true)) return false;
-    return !sameKind(excluded).some((base) => covers(base, name) !== false);
+    const verdicts = (subtrees: readonly GeneralSubtree[] = []): (boolean | undefined)[] =>
+      [...subtrees].filter(({ base }) => kindOf(base) === kindOf(name)).map((subtree) => covers(subtree, name));
+    const permitted = verdicts(constraints?.permittedSubtrees);
+    const excluded = verdicts(constraints?.excludedSubtrees);
+    return (permitted.length === 0 || permitted.includes(true)) && excluded.every((verdict) => verdict === false);
   });
 }
 
-/** The `minimum` and `maximum` fields of a subtree are unused. */
-function readSubtrees({ content }: DerElement): DerElement[] {
-  return readDer(content).map((subtree) => {
-    const [base, ...limits] = readDer(subtree.content);
-    if (base === undefined || limits.length > 0) throw notDer();
-    return base;
-  });
+function kindOf(name: GeneralName): string | undefined {
+  return Object.entries(name).find(([, value]) => value !== undefined)?.[0];
 }
 
-/** Undefined for unsupported kinds of name. */
-function covers(base: DerElement, name: DerElement): boolean | undefined {
-  if (name.tag === ADDRESS) {
-    const { length } = name.content;
-    if (base.content.length !== length * 2) return false;
-    return name.content.every((byte, index) => {
-      const mask = base.content[length + index] ?? 0;
-      return (byte & mask) === ((base.content[index] ?? 0) & mask);
-    });
+/** Undefined for what the data plane does not evaluate: other kinds of name, and the limits of a subtree. */
+function covers({ base, minimum, maximum }: GeneralSubtree, name: GeneralName): boolean | undefined {
+  if (minimum !== 0 || maximum !== undefined) return undefined;
+  if (base.iPAddress !== undefined && name.iPAddress !== undefined) {
+    const [address, range] = [ipaddr.parse(name.iPAddress), ipaddr.parseCIDR(base.iPAddress)];
+    return address.kind() === range[0].kind() && address.match(range);
   }
-  if (name.tag !== DNS) return undefined;
-  const [parent, child] = [base, name].map(({ content }) => content.toString('latin1').toLowerCase()) as [string, string];
+  if (base.dNSName === undefined || name.dNSName === undefined) return undefined;
+  const [parent, child] = [base.dNSName.toLowerCase(), name.dNSName.toLowerCase()];
   if (parent === '' || child === parent) return true;
   if (child.endsWith(parent.startsWith('.') ? parent : `.${parent}`)) return true;
   // A wildcard may match a name within the subtree.

@@ -7,7 +7,7 @@
  */
 import { type KeyObject, X509Certificate } from 'node:crypto';
 import { messageOf } from '../text/message-of.ts';
-import { allowsLinks, describeKey, followChain, KEYS, PURPOSES } from './certificate-chain.ts';
+import { allowsLinks, describeKey, followChain, hasSupportedKey, PURPOSES } from './certificate-chain.ts';
 import { type CertificateFields, certificateFields } from './certificate-fields.ts';
 import { isForName, isHostName } from './certificate-names.ts';
 import { expectedKey, readPeerKey, writePeerKey } from './peer-key.ts';
@@ -136,7 +136,7 @@ function certificateIsUnderstood({ certificate }: PeerCertificates): Certificate
     return problem('certificate', `a supported certificate; this one ${messageOf(error)}`);
   }
   if (fields.isCa) return problem('certificate', 'the node certificate first; this one is a CA certificate (CA:TRUE)');
-  if (!KEYS.includes(fields.keyAlgorithm))
+  if (!hasSupportedKey(own, fields))
     return problem(
       'certificate',
       `a certificate with an Ed25519, P-256, P-384 or RSA key in standard encoding; this one has ${describeKey(own)}`,
@@ -189,9 +189,8 @@ function isIssuedByCa(parts: PeerCertificates, { titles }: ValidationOptions): C
 
 function certificateIsForTheNames(parts: PeerCertificates, { names }: ValidationOptions): CertificateProblem[] {
   const certificate = firstCertificate(parts.certificate);
-  const fields = certificateFields(certificate);
   const isFor = (wanted: PeerName): boolean =>
-    wanted.kind === 'address' ? certificate.checkIP(wanted.address) !== undefined : isForName(fields, wanted.name);
+    wanted.kind === 'address' ? certificate.checkIP(wanted.address) !== undefined : isForName(certificate, wanted.name);
   const missing = names.find((wanted) => !isFor(wanted));
   if (missing === undefined) return [];
   if (missing.kind === 'name' && !isHostName(missing.name))

@@ -1,5 +1,4 @@
 /** The step for the Service on the storage network. It runs early, so that its endpoints follow the pods while other steps are blocked. */
-import { certificateFields } from '../../../node/tls/certificate-fields.ts';
 import { isForName } from '../../../node/tls/certificate-names.ts';
 import { firstCertificate } from '../../../node/tls/peer-certificates.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
@@ -29,6 +28,6 @@ function isCertified(draft: Draft, { metadata, spec }: OpenLakeCluster): boolean
   const { applied } = draft.snapshot;
   if (applied === undefined) return false;
   if (applied.s3Tls === undefined || spec.tls.s3.secretRef !== undefined) return true;
-  const fields = certificateFields(firstCertificate(applied.s3Tls.certificate));
-  return isForName(fields, `${storageName(metadata)}.${metadata.namespace}.svc`) && whyNotInUse(draft) === undefined;
+  const certificate = firstCertificate(applied.s3Tls.certificate);
+  return isForName(certificate, `${storageName(metadata)}.${metadata.namespace}.svc`) && whyNotInUse(draft) === undefined;
 }
