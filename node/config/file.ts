@@ -47,7 +47,7 @@ export function joinParts(own: string, shared: string): string {
 
 function readPart(file: string): string {
   // A running node reads it again and again.
-  return readTextFile(file, { maximumBytes: MAX_CONFIG_BYTES, onlyFiles: true });
+  return readTextFile(file, { maximumBytes: MAX_CONFIG_BYTES, onlyFiles: true, parse: parseToml });
 }
 
 function includedFile(text: string): string | undefined {

@@ -19,6 +19,7 @@ const FILE_MARK = '#: file ';
 const pasted: readonly (readonly [RegExp, string])[] = [
   [/[\u2018-\u201f\u00ab\u00bb]/, 'a typographic quote; enclose strings in " or \''],
   [/[\u00a0\u2000-\u200b\u202f\u3000\ufeff]/, 'a non-ASCII space; use a plain space'],
+  [/\ufffd/, 'a character that is not UTF-8; save the file as UTF-8'],
 ];
 
 /** Separates a configuration from the later keys (later-keys.ts), which may repeat its tables. */

@@ -3,6 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { KubeConfig } from '@kubernetes/client-node';
+import { parse as parseYaml } from 'yaml';
 import { readTextFile } from '../../node/text/text-file.ts';
 import { DEFAULT_HEALTH_ADDRESS } from './help.ts';
 
@@ -45,7 +46,7 @@ export function readOptions(args: readonly string[], sources: OptionSources): Op
     config.loadFromCluster();
   } else {
     // On Windows, `kubectl config view --raw > FILE` writes UTF-16.
-    config.loadFromString(readTextFile(values.kubeconfig));
+    config.loadFromString(readTextFile(values.kubeconfig, { parse: parseYaml }));
     config.makePathsAbsolute(path.dirname(values.kubeconfig));
   }
   const own =

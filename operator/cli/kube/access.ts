@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import path from 'node:path';
 import { KubeConfig } from '@kubernetes/client-node';
+import { parse as parseYaml } from 'yaml';
 import { messageOf } from '../../../node/text/message-of.ts';
 import { readTextFile } from '../../../node/text/text-file.ts';
 import { createClient, type KubeClient } from '../../kube/client.ts';
@@ -25,7 +26,7 @@ export function connect(options: {
   try {
     if (options.kubeconfig === undefined) config.loadFromDefault();
     else {
-      config.loadFromString(readTextFile(options.kubeconfig));
+      config.loadFromString(readTextFile(options.kubeconfig, { parse: parseYaml }));
       config.makePathsAbsolute(path.dirname(options.kubeconfig));
     }
   } catch (error) {

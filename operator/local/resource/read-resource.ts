@@ -30,7 +30,7 @@ export function readDocument(file: string): ResourceSource {
   const name = file === '-' ? 'standard input' : file;
   let text: string;
   try {
-    text = readTextFile(file === '-' ? standardInput : file, { maximumBytes: MAX_BYTES });
+    text = readTextFile(file === '-' ? standardInput : file, { maximumBytes: MAX_BYTES, parse: readYamlDocuments });
   } catch (error) {
     throw new LocalError(`Cannot read ${name}: ${messageOf(error)}`);
   }

@@ -4,6 +4,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { parse as parseYaml } from 'yaml';
+import { parseToml } from '../../../node/config/toml.ts';
 import { decodeText, readTextFile } from '../../../node/text/text-file.ts';
 
 const TEXT = 'name = "Größe 👍"\nnext = 1\n';
@@ -48,10 +50,17 @@ test('a file is read whole up to its limit, and refused above it', () => {
 });
 
 test('Windows-1252 is refused by its line, except in comments', () => {
-  for (const line of ['prefix: büro/', 'dirs = ["/büro"] # x', 'prefix: "a #ü"', 'prefix: a#ü', '{"Sid": "\\" #ü"}', 'größe = 1']) {
-    assert.throws(() => decodeText(Buffer.from(`# Größe\r\n${line}\r\n`, 'latin1')), /line 2 is not UTF-8/, line);
+  const latin = (text: string): Buffer => Buffer.from(`# Größe\r\n${text}\r\n`, 'latin1');
+  const formats = [
+    { parse: parseYaml, refused: ['prefix: büro/', 'prefix: "a #ü"', 'prefix: a#ü', 'größe: 1'], accepted: ['  # für', 'a: 1 # für'] },
+    { parse: parseToml, refused: ['dirs = ["/büro"] # x', 'a = "\\" #ü"'], accepted: ['a = "#" # für', 'a = 1#für'] },
+  ];
+  for (const { parse, refused, accepted } of formats) {
+    for (const line of refused) assert.throws(() => decodeText(latin(line), { parse }), /line 2 is not UTF-8/, line);
+    for (const line of accepted) assert.equal(decodeText(latin(line), { parse }).split('\n')[1], line.replace('ü', '\ufffd'));
   }
-  for (const line of ['  # für', 'a: 1 # für', 'a = "#" # für', 'a = 1#für']) {
-    assert.equal(decodeText(Buffer.from(line, 'latin1')), line.replace('ü', '\ufffd'));
-  }
+  assert.throws(() => decodeText(Buffer.from('{\n"Sid": "#ü"}', 'latin1')), /line 2 is not UTF-8/);
+  assert.match(JSON.stringify(parseToml(decodeText(latin('größe = 1'), { parse: parseToml }))), /line 2, column 3.*not UTF-8/);
 });
+
+test('U+FFFD in a valid file is a character like any other', () => assert.equal(decodeText(Buffer.from('a\ufffd')), 'a\ufffd'));
