@@ -58,17 +58,3 @@ export function httpRequest(url: string, request: HttpRequest = {}): Promise<Htt
     outgoing.on('error', reject).end(body);
   });
 }
-
-/** Sends CONNECT on a connection to a proxy, and returns the status. After a success, the connection leads to `target`, a host and port. */
-export function requestTunnel(
-  connection: Socket,
-  target: string,
-  { headers, signal }: Pick<HttpRequest, 'headers' | 'signal'>,
-): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const options = { method: 'CONNECT', path: target, headers, signal, setHost: false, ...transportOf(connection) };
-    const outgoing = http.request(options).setHeader('host', target);
-    outgoing.on('connect', ({ statusCode = 0 }) => resolve(statusCode));
-    outgoing.on('error', reject).end();
-  });
-}

@@ -1,8 +1,8 @@
 /** The HTTP proxy of a remote, and the control plane's own requests through it. The environment's proxy settings are never used. */
-import { once } from 'node:events';
-import { connect, isIP, type Socket } from 'node:net';
-import { connect as connectTls } from 'node:tls';
-import { type HttpRequest, type HttpResponse, httpRequest, requestTunnel } from '../client/http-request.ts';
+import { Agent } from 'node:http';
+import { HttpsProxyAgent } from 'https-proxy-agent';
+import { type HttpRequest, type HttpResponse, httpRequest } from '../client/http-request.ts';
+import { joinEndpoint } from '../config/check.ts';
 import type { RemoteConfig } from '../config/remotes.ts';
 import { AccessError, readSecret } from './secrets.ts';
 
@@ -35,27 +35,21 @@ type Sent = Pick<HttpRequest, 'method' | 'body' | 'maximumBytes'> & {
 };
 
 /** Like `httpRequest`. Throws AccessError if the proxy opens no tunnel. */
-export async function requestThrough(proxy: Proxy | undefined, url: URL, request: Sent): Promise<HttpResponse> {
+export function requestThrough(proxy: Proxy | undefined, url: URL, request: Sent): Promise<HttpResponse> {
   if (proxy === undefined) return httpRequest(url.href, request);
-  const { ca, signal } = request;
-  const headers = { ...request.headers, host: url.host };
-  let connection: Socket = connect({ host: proxy.host, port: proxy.port });
-  try {
-    await once(connection, 'connect', { signal });
-    if (url.protocol === 'http:') {
-      return await httpRequest(url.href, { ...request, path: url.href, headers: { ...headers, ...proxy.headers }, connection });
-    }
-    const status = await requestTunnel(connection, targetOf(url), { headers: proxy.headers, signal });
-    if (status >= 300) {
-      throw new AccessError(isTransient(status) ? 'unavailable' : 'denied', `the proxy answers CONNECT with status ${status}`);
-    }
-    const { host } = addressOf(url);
-    connection = connectTls({ socket: connection, host, ca, ...(isIP(host) === 0 && { servername: host }) });
-    await once(connection, 'secureConnect', { signal });
-    return await httpRequest(url.href, { ...request, headers, connection });
-  } finally {
-    connection.destroy();
+  const origin = `http://${joinEndpoint(proxy.host, proxy.port)}`;
+  if (url.protocol === 'http:') {
+    const connection = new Agent({ proxyEnv: { HTTP_PROXY: origin } });
+    return httpRequest(url.href, { ...request, headers: { ...request.headers, ...proxy.headers }, connection });
   }
+  // Node's own agent ignores the signal until the tunnel is up, and leaves the connection open after a refusal.
+  const connection = new HttpsProxyAgent(origin, { headers: proxy.headers, signal: request.signal });
+  const refusal = Promise.withResolvers<never>();
+  connection.on('proxyConnect', ({ statusCode: status }: { readonly statusCode: number }) => {
+    if (status === 200) return;
+    refusal.reject(new AccessError(isTransient(status) ? 'unavailable' : 'denied', `the proxy answers CONNECT with status ${status}`));
+  });
+  return Promise.race([refusal.promise, httpRequest(url.href, { ...request, connection })]);
 }
 
 export function isTransient(status: number): boolean {

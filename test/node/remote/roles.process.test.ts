@@ -1,11 +1,14 @@
 /** The credentials of a role, from an STS service that the test starts: their renewal, refusals, and the way through a proxy. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { RemoteConfig } from '../../../node/config/remotes.ts';
 import { accessAnswers } from '../../../node/remote/answer-access.ts';
+import { requestThrough } from '../../../node/remote/proxy.ts';
 import { CertificateAuthority } from '../../certificates.ts';
 import { waitForValue } from '../../support/wait.ts';
 import { granted, PROXY_LOGIN, refused, type StsReply, startHttpProxy, startSts } from './account-servers.ts';
@@ -114,4 +117,16 @@ await test('STS is reached through the proxy, and its certificate is verified', 
   ];
   for (const [settings, expected] of cases) assert.match(await node({ ...through, ...settings }).outcome(), expected);
   assert.deepEqual(proxy.seen, ['CONNECT sts.test:443', 'POST sts.test:80', 'CONNECT sts.test:443', 'CONNECT other.test:443']);
+});
+
+await test('the deadline ends a request whose proxy does not answer, and its connection', async () => {
+  await using proxy = createServer().listen(0, '127.0.0.1');
+  await once(proxy, 'listening');
+  const deadline = new AbortController();
+  const address = { host: '127.0.0.1', port: (proxy.address() as AddressInfo).port, headers: {} };
+  const response = requestThrough(address, new URL('https://sts.test'), { headers: {}, ca: '', signal: deadline.signal });
+  const [connection] = (await once(proxy, 'connection')) as [Socket];
+  await once(connection, 'data');
+  deadline.abort();
+  await Promise.all([assert.rejects(response, /aborted/), once(connection, 'close')]);
 });
