@@ -2,7 +2,8 @@
  * Requests to the API server.
  *
  * KubeConfig of @kubernetes/client-node supplies address, certificates and credentials, and reads tokens again when they rotate. The
- * library's calls are not used: they send server-side apply with the wrong content type, and close a watch that is idle for 30 s.
+ * library's calls are not used. In 2.0.3, its watch ends after 30 s without an event and drops lines that it cannot parse, and its typed
+ * clients declare every patch a JSON Patch, also a server-side apply, unless each call overrides the header.
  */
 import http from 'node:http';
 import https from 'node:https';
