@@ -3,6 +3,7 @@
  *
  * The user may have written a secret in place of a key, so a key is quoted only if it looks like one.
  */
+import leven from 'leven';
 
 /** Longer ones are no misspelt keys of ours, and comparing them would take long. */
 const MAX_KEY_CHARACTERS = 31;
@@ -24,23 +25,9 @@ export function nearestKey(key: string, known: readonly string[]): string | unde
   if (key.length > 2 * MAX_KEY_CHARACTERS) return undefined;
   let best: { readonly name: string; readonly distance: number } | undefined;
   for (const name of known) {
-    const distance = editDistance(key.toLowerCase(), name.toLowerCase());
+    const distance = leven(key.toLowerCase(), name.toLowerCase());
     if (best === undefined || distance < best.distance) best = { name, distance };
   }
   if (best === undefined) return undefined;
   return best.distance <= Math.max(2, Math.ceil(best.name.length / 2)) ? best.name : undefined;
-}
-
-/** Levenshtein distance, two rows. */
-function editDistance(left: string, right: string): number {
-  let previous = Array.from({ length: right.length + 1 }, (_, index) => index);
-  for (let row = 1; row <= left.length; row += 1) {
-    const current = [row];
-    for (let column = 1; column <= right.length; column += 1) {
-      const replace = (previous[column - 1] ?? 0) + (left[row - 1] === right[column - 1] ? 0 : 1);
-      current.push(Math.min(replace, (previous[column] ?? 0) + 1, (current[column - 1] ?? 0) + 1));
-    }
-    previous = current;
-  }
-  return previous[right.length] ?? 0;
 }

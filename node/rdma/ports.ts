@@ -2,6 +2,7 @@
 import { isIPv4 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import path from 'node:path';
+import ipaddr from 'ipaddr.js';
 import { readOr, type Sysfs, sysfsAt } from './sysfs.ts';
 
 export type Port = {
@@ -133,8 +134,8 @@ export function openDevices(sysfs: Sysfs): readonly string[] {
 
 /** The IPv4 address that a GID contains. */
 function addressIn(gid: string): string | undefined {
-  const bytes = /^(?:0000:){5}ffff:(..)(..):(..)(..)$/.exec(gid)?.slice(1);
-  return bytes?.map((byte) => Number.parseInt(byte, 16)).join('.');
+  const address = ipaddr.IPv6.isValid(gid) ? ipaddr.process(gid) : undefined;
+  return address?.kind() === 'ipv4' ? address.toString() : undefined;
 }
 
 /** Only interfaces that are up have addresses here. The call fails in sandboxes that block netlink. */

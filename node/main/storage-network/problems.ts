@@ -1,5 +1,5 @@
 /** Says why a node's TCP traffic is on a slower network than it could be, and what to do about it. Pure. */
-import { isIPv4 } from 'node:net';
+import ipaddr from 'ipaddr.js';
 import type { NetworkReason } from '../../admin/network-schema.ts';
 import { count } from '../../text/count.ts';
 import type { FasterInterface } from './interfaces.ts';
@@ -47,8 +47,7 @@ export function networkProblem(facts: NetworkFacts): NetworkProblem | undefined 
 
 /** Without the host's part of an IPv4 address, so that all nodes suggest the same. An IPv6 range is valid with it too. */
 function subnetOf(cidr: string): string {
-  const [address = '', length = ''] = cidr.split('/');
-  if (!isIPv4(address)) return cidr;
-  const masked = (octet: string, index: number): number => Number(octet) & (0xff00 >> Math.min(8, Math.max(0, Number(length) - index * 8)));
-  return `${address.split('.').map(masked).join('.')}/${length}`;
+  if (!ipaddr.IPv4.isValidCIDR(cidr)) return cidr;
+  const [, prefixBits] = ipaddr.IPv4.parseCIDR(cidr);
+  return `${ipaddr.IPv4.networkAddressFromCIDR(cidr).toString()}/${prefixBits}`;
 }

@@ -1,4 +1,5 @@
 /** What `plan` says about a resource's speed: the paths that its bytes will take, and the memory that its nodes need. Pure. */
+import ipaddr from 'ipaddr.js';
 import { describeShortage, memoryNeed, memoryShortage, mostCores, type NodeShape, neededValue } from '../../../node/config/memory-need.ts';
 import { count } from '../../../node/text/count.ts';
 import type { ClusterSpec, OpenLakeCluster } from '../../api/cluster.ts';
@@ -148,9 +149,9 @@ function rdmaClients(
 
 /** As in `10.3.0.0/1`, which is half of IPv4, and one keystroke from `10.3.0.0/16`. */
 function hasHostBits(range: string): boolean {
-  const [address = '', prefix = '32'] = range.split('/');
-  const value = address.split('.').reduce((sum, octet) => sum * 256 + Number(octet), 0);
-  return !address.includes(':') && value % 2 ** (32 - Number(prefix)) !== 0;
+  if (!ipaddr.IPv4.isValidCIDR(range)) return false;
+  const [address] = ipaddr.IPv4.parseCIDR(range);
+  return address.toString() !== ipaddr.IPv4.networkAddressFromCIDR(range).toString();
 }
 
 function networkOf({ network: { storageNetworks } }: ClusterSpec): Path {

@@ -2,6 +2,7 @@
 import { AssumeRoleWithWebIdentityCommand } from '@aws-sdk/client-sts';
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, randomBytes, utf8ToBytes } from '@noble/hashes/utils.js';
+import { base64url, decodeJwt } from 'jose';
 import type { AuthorizationRequest, AuthorizationResponse, TokenRequest, TokenResponse } from '../../public-settings.ts';
 import { createApi } from '../api/api.ts';
 import type { Connection } from '../api/connection.ts';
@@ -28,8 +29,7 @@ async function post<Result>(path: string, body: AuthorizationRequest | TokenRequ
 /** Leaves the page for the provider's. */
 export async function startOidcSignIn(): Promise<void> {
   const attempt = { state: randomText(), nonce: randomText(), codeVerifier: randomText(), returnTo: location.pathname + location.search };
-  const digest = btoa(String.fromCharCode(...sha256(utf8ToBytes(attempt.codeVerifier))));
-  const codeChallenge = digest.replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
+  const codeChallenge = base64url.encode(sha256(utf8ToBytes(attempt.codeVerifier)));
   const request = { redirectUri: redirectUri(), state: attempt.state, nonce: attempt.nonce, codeChallenge };
   const { url } = await post<AuthorizationResponse>('/oidc/authorization', request);
   sessionStorage.setItem(ITEM, JSON.stringify(attempt));
@@ -48,8 +48,7 @@ export async function finishOidcSignIn(connection: Connection): Promise<Session>
   if (code === null) throw new Error(`The provider refused the sign-in: ${parameters.get('error_description') ?? parameters.get('error')}`);
   const { idToken } = await post<TokenResponse>('/oidc/token', { redirectUri: redirectUri(), code, codeVerifier: attempt.codeVerifier });
   // STS verifies the token.
-  const payload = atob((idToken.split('.')[1] ?? '').replaceAll('-', '+').replaceAll('_', '/'));
-  const claims = JSON.parse(payload) as Claims;
+  const claims = decodeJwt<Claims>(idToken);
   if (claims.nonce !== attempt.nonce) throw new Error('The ID token belongs to another sign-in. Try again.');
   const name = (claims.email ?? claims.preferred_username ?? claims.sub ?? '').replace(/[^\w+=,.@-]/g, '-');
   const sessionName = name.slice(0, 64).padEnd(2, '-');
