@@ -6,13 +6,15 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
-import { legacyHookDecode } from '@exodus/bytes/encoding-lite.js';
+import { createRequire } from 'node:module';
+import type * as Encoding from '@exodus/bytes/encoding-lite.js';
 
 /** Far more than any file that a person or the operator writes. */
 const MAX_TEXT_BYTES = 64 * 1024 * 1024;
 /** Reused, because a node reads its files every second, and large buffers cause full garbage collections. */
 const piece = Buffer.allocUnsafe(64 * 1024);
 
+const require = createRequire(import.meta.url);
 const UNDECODABLE = '\ufffd';
 
 type TextLimits = {
@@ -47,6 +49,8 @@ export function decodeText(bytes: Uint8Array, { parse = String }: Format = {}): 
 
 /** A byte-order mark overrides the default. UTF-16 without one has a zero byte in its first character, as YAML 1.2 specifies. */
 function decodeLossily(bytes: Uint8Array): string {
+  // Loaded on first use, because most commands read no file (decisions/0001-dependencies.md).
+  const { legacyHookDecode } = require('@exodus/bytes/encoding-lite.js') as typeof Encoding;
   const byDefault = bytes[0] === 0 ? 'utf-16be' : bytes[1] === 0 ? 'utf-16le' : 'utf-8';
   return legacyHookDecode(bytes, byDefault).replaceAll('\r\n', '\n');
 }

@@ -141,7 +141,10 @@ const SECONDS_A_DAY = 86_400;
 /** All numbers below 60 with two digits. */
 const SIXTY = Array.from({ length: 60 }, (_, number) => String(number).padStart(2, '0'));
 
-/** Like `isoTime`, but caches the last day and second, because objects that are listed together were often written together. */
+/**
+ * Like `isoTime`, but caches the last day and second, because objects that are listed together were often written together. `isoTime` for
+ * each row would double the time to render a page.
+ */
 function isoTimes(): (timeMs: number) => string {
   let [day, upToDay] = [Number.NaN, ''];
   let [second, text] = [Number.NaN, ''];
