@@ -3,7 +3,7 @@
  *
  * The messages of a generic validator name schema keywords. Users need the field, the value and the expectation instead, and a suggestion
  * for a misspelled key. This validator supports only the keywords that our schemas use. TypeBox's would add 8 % to the start of a command
- * (decisions/0001-dependencies.md).
+ * (docs/internals/decisions/0001).
  *
  * Messages end up in logs, and files hold secrets. So a value is shown only if the schema knows its key and marks nothing in it as
  * `sensitive`: a value under a misspelled key, or in place of a table, may be anything.

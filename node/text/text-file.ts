@@ -49,7 +49,7 @@ export function decodeText(bytes: Uint8Array, { parse = String }: Format = {}): 
 
 /** A byte-order mark overrides the default. UTF-16 without one has a zero byte in its first character, as YAML 1.2 specifies. */
 function decodeLossily(bytes: Uint8Array): string {
-  // Loaded on first use, because most commands read no file (decisions/0001-dependencies.md).
+  // Loaded on first use, because most commands read no file (docs/internals/decisions/0001).
   const { legacyHookDecode } = require('@exodus/bytes/encoding-lite.js') as typeof Encoding;
   const byDefault = bytes[0] === 0 ? 'utf-16be' : bytes[1] === 0 ? 'utf-16le' : 'utf-8';
   return legacyHookDecode(bytes, byDefault).replaceAll('\r\n', '\n');

@@ -44,7 +44,7 @@ const SIGNATURES = /^(ED25519|ecdsa-with-SHA(256|384)|sha(256|384|512)WithRSAEnc
 
 const require = createRequire(import.meta.url);
 
-/** Loaded on first use, because most commands read no certificate (decisions/0001-dependencies.md). */
+/** Loaded on first use, because most commands read no certificate (docs/internals/decisions/0001). */
 function library(): typeof Rsa & typeof Schema & typeof X509 {
   return { ...require('@peculiar/asn1-rsa'), ...require('@peculiar/asn1-schema'), ...require('@peculiar/asn1-x509') };
 }

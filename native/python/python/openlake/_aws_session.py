@@ -1,4 +1,7 @@
-"""The AWS configuration, with botocore's precedence. botocore takes longer to import than most commands run, so it is the last resort."""
+"""The AWS configuration, with botocore's precedence.
+
+botocore is the last resort, because it triples the CPU time of a program that sends one request (docs/internals/decisions/0001).
+"""
 
 import os
 from collections.abc import Callable
