@@ -54,7 +54,7 @@ export function certificateFields(certificate: X509Certificate, role: 'ca' | 'sh
   const { AsnConvert, BasicConstraints, Certificate, ExtendedKeyUsage, GeneralName, NameConstraints, SubjectAlternativeName } = library();
   const { tbsCertificate: signed, signatureAlgorithm } = parse(certificate.raw, Certificate);
   const extensions = signed.extensions ?? [];
-  if (signed.version !== 2) throw new Error('is not X.509 version 3');
+  if (signed.version !== library().Version.v3) throw new Error('is not X.509 version 3');
   if (!signed.signature.isEqual(signatureAlgorithm)) throw new Error('names two different signature algorithms');
   if ((signed.issuerUniqueID ?? signed.subjectUniqueID) !== undefined) throw new Error('has unique identifiers, which are obsolete');
   const invalidTime = [certificate.validFrom, certificate.validTo].find((text) => !(Date.parse(text) >= 0));

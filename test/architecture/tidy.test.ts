@@ -36,11 +36,11 @@ test('environment, exit, clock, randomness and timers are used only in boundary 
 });
 
 test('only node/runtime/installation.ts finds files by its own place', () => {
-  // The addon's loader resolves nothing by it, and crd.ts generates files of the checkout.
+  // The addon's loader resolves nothing by it, and crd.ts generates files of the checkout. `createRequire` finds npm packages.
   const others = code.filter(
     (path) => /^(node|operator)\/.*\.ts$/.test(path) && !/installation\.ts$|engine\/addon\.ts$|api\/crd\.ts$/.test(path),
   );
-  assert.deepEqual(violations(others, /\bimport\.meta\.(url|dirname|filename|resolve)\b/), []);
+  assert.deepEqual(violations(others, /(?<!createRequire\()\bimport\.meta\.(url|dirname|filename|resolve)\b/), []);
 });
 
 test('only node/client/http-request.ts sends HTTP requests, apart from the transport to the Kubernetes API', () => {

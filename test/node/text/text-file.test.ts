@@ -10,6 +10,7 @@ import { decodeText, readTextFile } from '../../../node/text/text-file.ts';
 
 const TEXT = 'name = "Größe 👍"\nnext = 1\n';
 
+const latin = (text: string): Buffer => Buffer.from(`# Größe\r\n${text}\r\n`, 'latin1');
 const swapped = (bytes: Buffer): Buffer => Buffer.from(bytes).swap16();
 
 const forms: Readonly<Record<string, Buffer>> = {
@@ -50,7 +51,6 @@ test('a file is read whole up to its limit, and refused above it', () => {
 });
 
 test('Windows-1252 is refused by its line, except in comments', () => {
-  const latin = (text: string): Buffer => Buffer.from(`# Größe\r\n${text}\r\n`, 'latin1');
   const formats = [
     { parse: parseYaml, refused: ['prefix: büro/', 'prefix: "a #ü"', 'prefix: a#ü', 'größe: 1'], accepted: ['  # für', 'a: 1 # für'] },
     { parse: parseToml, refused: ['dirs = ["/büro"] # x', 'a = "\\" #ü"'], accepted: ['a = "#" # für', 'a = 1#für'] },
