@@ -248,7 +248,7 @@ function systemTests(): readonly Defined[] {
     ...files({ stage: 'release', needs: ['root', 'images', 'npm cache', 'arm machine'], usesAllCores: true }, /^test\/release\/arm-/),
     ...files({ stage: 'images', needs: ['root', 'images', 'source image'] }, /^test\/release\/source-image\./),
     ...files(upgrade, /^test\/upgrade\/(?!kubernetes\.|mixed-rdma\.)/),
-    // Beside other jobs, unoptimized nodes miss their pings during their first RDMA transfers, and these loads retry no request.
+    // Beside other jobs, nodes miss their pings during their first RDMA transfers, and these loads retry no request.
     ...files({ ...upgrade, usesAllCores: true }, /^test\/upgrade\/mixed-rdma\./),
     ...files(
       {

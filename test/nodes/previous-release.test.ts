@@ -22,7 +22,7 @@ const PAGE = 'operating/upgrading.md';
 const IMAGES = `${REGISTRY}/openlake`;
 /** Outside `LAN.pods`, so that kube-proxy masquerades it, and the answers of other nodes return by the same way. */
 const CLIENT_ADDRESS = '198.19.0.1';
-/** Between the rounds of a client. The old data plane is not optimized, and shares the CPU with the kubelets and their probes. */
+/** Between the rounds of a client. The nodes share the CPU with the kubelets and their probes. */
 const PAUSE_MS = 250;
 
 async function run({ shell }: RealNodes, ...lines: readonly string[]): Promise<void> {

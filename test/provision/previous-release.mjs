@@ -7,9 +7,6 @@ import { cache } from './cache.mjs';
 export const PREVIOUS_RELEASE = '9a85f234';
 export const previousFolder = join(cache, `release-${PREVIOUS_RELEASE}`);
 
-/** These nodes serve little load, so compiling them would take longer than their tests. */
-const UNOPTIMIZED = { CARGO_PROFILE_QUICK_OPT_LEVEL: '0', CARGO_PROFILE_QUICK_CODEGEN_UNITS: '16' };
-
 function build() {
   console.log(`provision: release ${PREVIOUS_RELEASE}: older nodes for a rolling upgrade`);
   rmSync(previousFolder, { recursive: true, force: true });
@@ -19,9 +16,10 @@ function build() {
   // The shared target folder belongs to the current sources.
   const target = join(previousFolder, 'native/target');
   /** @type {import('node:child_process').ExecFileSyncOptions} */
-  const options = { cwd: previousFolder, stdio: 'inherit', env: { ...process.env, ...UNOPTIMIZED, CARGO_TARGET_DIR: target } };
+  const options = { cwd: previousFolder, stdio: 'inherit', env: { ...process.env, CARGO_TARGET_DIR: target } };
   execFileSync('tar', ['-xf', archive], options);
   execFileSync('npm', ['ci', '--omit=dev', '--ignore-scripts'], options);
+  // Without optimization, upgraded nodes would find these slow, and the operator restarts no node while others are slow.
   execFileSync(process.execPath, ['native/build.mjs', '--quick'], options);
   for (const path of [target, archive]) rmSync(path, { recursive: true });
   writeFileSync(join(previousFolder, 'ready'), '');

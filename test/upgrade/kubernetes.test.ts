@@ -49,7 +49,7 @@ const DENY_SECRETS = {
 };
 /** Several times what a node admits at once under the limits of this test. */
 const BURST_REQUESTS = 20;
-/** Between the rounds of a client. The old data plane is not optimized, and shares the CPU with the control plane. */
+/** Between the rounds of a client. The nodes share the CPU with the control plane. */
 const PAUSE_MS = 250;
 
 type Release = { readonly version: string; readonly tag: string };
