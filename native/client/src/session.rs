@@ -360,7 +360,7 @@ impl Session {
             .check_status(&request, &mut response)
             .and_then(|()| read_description(&mut response));
         match described {
-            Ok(description) => Cluster::of(&description).check(cluster, address)?,
+            Ok(description) => Cluster::of(&description).check(cluster)?,
             Err(error) if error.is_node_failure() || matches!(error.kind, Kind::Transient | Kind::Cancelled) => return Err(error),
             // If the credentials are at fault, the endpoint will say so.
             Err(error) => return Err(Error::wrong_cluster(&error.to_string())),

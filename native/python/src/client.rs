@@ -37,7 +37,7 @@ type Listed = (Vec<(String, Version, Option<u64>, Option<String>)>, Vec<String>,
 /// Size, ETag and CRC.
 type Part = (u64, String, Option<u64>);
 /// The names and URLs of the nodes, the cluster's ID, and whether every node reports it.
-type KnownNodes = (Vec<(String, String)>, Option<String>, bool);
+type KnownNodes = (Vec<(String, String)>, Option<String>);
 
 fn existing(is_exclusive: bool) -> Existing {
     if is_exclusive { Existing::Keep } else { Existing::Replace }
@@ -117,15 +117,15 @@ impl Client {
     fn known_nodes(&self) -> KnownNodes {
         let Cluster { identity, nodes, .. } = self.client.known_nodes();
         let nodes = nodes.into_iter().map(|(name, address)| (name, address.url()));
-        (nodes.collect(), identity.id, identity.is_on_every_node)
+        (nodes.collect(), identity.id)
     }
 
-    fn inherit_nodes(&self, py: Python<'_>, nodes: Vec<(String, String)>, id: Option<String>, is_on_every_node: bool) -> PyResult<()> {
+    fn inherit_nodes(&self, py: Python<'_>, nodes: Vec<(String, String)>, id: Option<String>) -> PyResult<()> {
         let parsed = nodes
             .into_iter()
             .map(|(name, url)| Endpoint::parse(&url).map(|address| (name, address)));
         let nodes = parsed.collect::<Result<_, _>>().map_err(|error| raise(py, &error))?;
-        let identity = ClusterIdentity { id, is_on_every_node };
+        let identity = ClusterIdentity { id };
         self.client.inherit_nodes(Cluster::new(identity, nodes));
         Ok(())
     }

@@ -192,15 +192,6 @@ def test_a_truncated_error_is_requested_again(proxy, proxied):
         proxied.get("s3://no-such-bucket/key")
 
 
-@pytest.mark.parametrize("proxy", ["openlake"], indirect=True)
-def test_the_nodes_of_a_cluster_without_an_id_are_used(proxy, proxied, cluster, bucket_url):
-    with Proxy(cluster.env["AWS_ENDPOINT_URL"], "openlake") as node:
-        proxy.nodes = node.nodes = [{"name": "node-0", "endpoint": node.url}]
-        proxy.description = node.description = {"clusterId": None, "clusterVersion": None}
-        wait_for_nodes(proxied, proxied.put_from(f"{bucket_url}/small", b"data").url, [0])
-        node.shutdown()
-
-
 def test_an_unreachable_endpoint_is_named(cluster):
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))

@@ -30,7 +30,6 @@ class KnownNodes:
     endpoint_url: str
     nodes: list[tuple[str, str]]
     cluster_id: str | None = None
-    is_id_on_every_node: bool = False
 
 
 class Engine:
@@ -41,7 +40,7 @@ class Engine:
         self.native = _native.Client(self.settings)
         # The environment of this process may name another store.
         if known is not None and known.endpoint_url == self.settings.endpoint_url:
-            self.native.inherit_nodes(known.nodes, known.cluster_id, known.is_id_on_every_node)
+            self.native.inherit_nodes(known.nodes, known.cluster_id)
         if self.settings.transport not in ("http", "direct"):
             import multiprocessing.util
 
