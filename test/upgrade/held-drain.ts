@@ -70,8 +70,11 @@ export async function awaitHeldDrains(cluster: KubeCluster, outage: RegistryOuta
 /** Waits until all guards have the present template and are ready, which shows that the nodes answer its probe. */
 export async function awaitAllowedDrains(cluster: KubeCluster): Promise<void> {
   const rollout = ['rollout', 'status', 'deployment/minimal-guard', '--namespace', cluster.namespace, '--watch=false'];
-  const isRolledOut = (output: string): boolean => output.includes('successfully rolled out');
-  await waitForValue('the guards to be replaced', () => cluster.plane.kubectlMust(...rollout), isRolledOut);
+  await waitForValue(
+    'the guards to be replaced',
+    () => cluster.plane.kubectlMust(...rollout),
+    (output) => output.includes('successfully rolled out'),
+  );
   const answers = await waitForValue(
     'drains to be allowed',
     () => askEvictions(cluster),

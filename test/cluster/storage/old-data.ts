@@ -156,19 +156,20 @@ export async function hasCache(cluster: TestCluster, { cache }: Wanted): Promise
   assert.ok('x-openlake-cache-max-bytes' in (await raw.send('HEAD', `/${cache}`)).headers, `${cache} has become a durable bucket`);
 }
 
+function assertRates(document: string, rates: Readonly<Record<string, string>>): void {
+  for (const name of ['RequestsPerSecond', 'BytesPerSecond']) assert.equal(textIn(document, name), rates[name] ?? '', document);
+}
+
 export async function hasRateLimits(cluster: TestCluster, { rateLimits }: Wanted): Promise<void> {
   if (rateLimits === undefined) return;
-  const check = (document: string, rates: Readonly<Record<string, string>>): void => {
-    for (const name of ['RequestsPerSecond', 'BytesPerSecond']) assert.equal(textIn(document, name), rates[name] ?? '', document);
-  };
   using raw = rawClient(cluster.env);
   for (const [bucket, rates] of Object.entries(rateLimits.buckets))
-    check(String((await raw.send('GET', `/${bucket}`, { query: 'rate-limit' })).body), rates);
+    assertRates(String((await raw.send('GET', `/${bucket}`, { query: 'rate-limit' })).body), rates);
   for (const [UserName, rates] of Object.entries(rateLimits.users)) {
     const body = new URLSearchParams({ Action: 'GetUserRateLimit', Version: '2010-05-08', UserName }).toString();
     const headers = { 'content-type': 'application/x-www-form-urlencoded' };
     const payload = createHash('sha256').update(body).digest('hex');
-    check(String((await raw.send('POST', '/', { body, headers, payload, service: 'iam' })).body), rates);
+    assertRates(String((await raw.send('POST', '/', { body, headers, payload, service: 'iam' })).body), rates);
   }
 }
 
