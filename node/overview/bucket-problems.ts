@@ -74,8 +74,8 @@ export function bucketProblems({ members, nowMs }: Facts): Problem[] {
   const lagging = links.filter(({ state, lagSeconds }) => lagSeconds > MAX_LAG_SECONDS && !FAULTS.some((fault) => fault.state === state));
   const inState = ({ state }: Trouble): LinkView[] => links.filter((link) => link.state === state);
   // Another state can hide these two.
-  const diverged = links.filter(({ state, differenceCount = 0 }) => state === 'Diverged' || differenceCount > 0);
-  const unreadable = links.filter(({ state, unreadableCount = 0 }) => state === 'Degraded' || unreadableCount > 0);
+  const diverged = links.filter(({ state, differenceCount }) => state === 'Diverged' || differenceCount > 0);
+  const unreadable = links.filter(({ state, unreadableCount }) => state === 'Degraded' || unreadableCount > 0);
   const unverified = links.filter((link) => isVerificationOverdue(link, nowMs) && !FAULTS.some(({ state }) => state === link.state));
   return [
     ...linkProblem(diverged, DIVERGED, 'verify'),

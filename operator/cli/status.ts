@@ -117,7 +117,7 @@ function linkLines(nodes: readonly NodeReport[]): string[] {
   const byBucket = new Map(nodes.flatMap(({ links = [] }) => links).map((link) => [link.bucket, link]));
   const rows = [...byBucket.values()]
     .toSorted((left, right) => left.bucket.localeCompare(right.bucket))
-    .map(({ bucket, state, lagSeconds, pendingObjects, pendingDeletes, pendingBytes, verifiedMs = 0, ...faults }) => [
+    .map(({ bucket, state, lagSeconds, pendingObjects, pendingDeletes, pendingBytes, verifiedMs, ...faults }) => [
       bucket,
       state,
       formatDuration(lagSeconds),

@@ -32,7 +32,7 @@ export function describeLinks({ reports, previous, nowMs }: Observed): ClusterLi
 }
 
 function describeLink(view: LinkView, previous: ClusterLink | undefined, nowMs: number): ClusterLink {
-  const { bucket, state, lagSeconds, verifiedMs = 0 } = view;
+  const { bucket, state, lagSeconds, verifiedMs } = view;
   const reason = summarizeLink(view, nowMs);
   const current = {
     bucket,

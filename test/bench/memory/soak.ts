@@ -184,7 +184,7 @@ export async function soak(options: SoakOptions): Promise<readonly Reading[]> {
   await waitUntil('the restarted node to heal', async () => {
     cancellation.signal.throwIfAborted();
     const { fullyRedundant, drives } = (await restarted.admin('/v1/heal')) as HealView;
-    return fullyRedundant === true && drives.some(({ objectsTotal }) => objectsTotal > 0);
+    return fullyRedundant && drives.some(({ objectsTotal }) => objectsTotal > 0);
   });
   return readings;
 }

@@ -48,8 +48,8 @@ function uploadFacts({ pendingObjects, pendingDeletes, pendingBytes, syncedThrou
   ];
 }
 
-function verificationFacts({ mode, verifiedMs, differenceCount = 0 }: BucketLink): readonly Fact[] {
-  if (verifiedMs === undefined || (verifiedMs === 0 && mode === 'ReadOnly')) return [];
+function verificationFacts({ mode, verifiedMs, differenceCount }: BucketLink): readonly Fact[] {
+  if (verifiedMs === 0 && mode === 'ReadOnly') return [];
   if (verifiedMs === 0) return [['Last verified', 'Not yet', 'the first comparison is not complete']];
   return [
     [
