@@ -42,6 +42,9 @@ export function readTextLossily(file: string, limits: TextLimits = {}): string {
 /** The text in the bytes of a file, lines ending with LF. Throws where they are neither UTF-8 nor UTF-16, except in comments. */
 export function decodeText(bytes: Uint8Array, { parse = String }: Format = {}): string {
   const text = decodeLossily(bytes);
+  if (bytes.length % 2 === 1 && bytes.includes(0) && text.endsWith(UNDECODABLE)) {
+    throw new Error('the file is truncated UTF-16; save it as UTF-8');
+  }
   const line = text.includes(UNDECODABLE) && !isUtf8(bytes) ? firstUndecodableLine(text, parse) : undefined;
   if (line === undefined) return text;
   throw new Error(`line ${line} is not ${bytes.includes(0) ? 'valid UTF-16' : 'UTF-8'}; save the file as UTF-8`);

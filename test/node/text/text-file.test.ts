@@ -64,3 +64,7 @@ test('Windows-1252 is refused by its line, except in comments', () => {
 });
 
 test('U+FFFD in a valid file is a character like any other', () => assert.equal(decodeText(Buffer.from('a\ufffd')), 'a\ufffd'));
+
+test('truncated UTF-16 is named, and not left to the parser', () => {
+  assert.throws(() => decodeText(Buffer.from('\ufeffa: 1\n', 'utf16le').subarray(0, -1), { parse: parseYaml }), /truncated UTF-16/);
+});
