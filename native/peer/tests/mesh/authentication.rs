@@ -184,14 +184,14 @@ fn nodes_of_adjacent_releases_use_the_newest_common_version() {
 #[test]
 fn nodes_without_a_common_version_are_rejected_with_upgrade_advice() {
     on_every_engine(|runtime| async move {
-        let (old, new) = (Versions { oldest: 1, newest: 1 }, Versions { oldest: 2, newest: 3 });
+        let (old, new) = (Versions { oldest: 1, newest: 6 }, Versions::SPOKEN);
         let reasons = versions_meet(&runtime, old, new).await.expect_err("nothing in common");
         for reason in reasons {
             assert!(
-                reason.contains("node 1 supports 1") && reason.contains("node 2 supports 2 to 3"),
+                reason.contains("node 1 supports 1 to 6") && reason.contains("node 2 supports 7"),
                 "{reason}"
             );
-            assert!(reason.contains("upgrade node 1 to a release that supports version 2"), "{reason}");
+            assert!(reason.contains("node 1 is too old: upgrade the cluster"), "{reason}");
         }
     });
 }
