@@ -21,7 +21,9 @@ pub fn parse(text: &str) -> Option<u64> {
     let local = pieces.date().to_datetime(pieces.time()?).duration_since(EPOCH);
     // jiff reads a leap second as the second before it.
     let leap = SignedDuration::from_secs(text.contains(":60").into());
-    let utc = local + leap - SignedDuration::from_secs(pieces.to_numeric_offset()?.seconds().into());
+    // jiff accepts offsets of up to 26 hours, and RFC 3339 does not.
+    let offset = pieces.to_numeric_offset().filter(|offset| offset.seconds().abs() < 24 * 3600)?;
+    let utc = local + leap - SignedDuration::from_secs(offset.seconds().into());
     let millis = u128::try_from(utc.as_nanos()).ok()?.div_ceil(1_000_000);
     u64::try_from(millis).ok().filter(|millis| *millis <= LATEST_MS)
 }
@@ -110,6 +112,7 @@ mod tests {
             "2026-12-22T00:00:00.Z",
             "2026-12-22T00:00:00Z+1",
             "2026-12-22T00:00:00+1",
+            "2026-12-22T00:00:00+25:00",
             "1969-12-31T00:00:00Z",
             "1970-01-01T00:00:00+01:00",
             "+026-12-22T00:00:00Z",
