@@ -11,6 +11,7 @@ import { admissionValidations, clusterAdmission, tenantAdmission, userAdmission 
 import { BUCKET_KIND, BUCKET_PLURAL, BucketSpecSchema, BucketStatusSchema, NOT_FOR_CACHES, ONLY_FOR_BACKUPS } from './bucket.ts';
 import { ClusterSchema, GROUP, KIND, PLURAL, SpecSchema, VERSION } from './cluster.ts';
 import { consoleRules, consoleSpecRules } from './console-rules.ts';
+import { tolerationValidations } from './drain-taints.ts';
 import { bucketMistakes, clusterMistakes, type MistakenField, refusalOf, userMistakes } from './mistaken-fields.ts';
 import { referencePage } from './reference-page.ts';
 import {
@@ -104,6 +105,7 @@ export function buildCrd(): Json {
     validations: [
       ...resourceTransitions.map((rule) => ({ ...validationOf(rule), fieldPath: '.spec.pools' })),
       ...admissionValidations(clusterAdmission),
+      ...tolerationValidations(),
     ],
   });
 }

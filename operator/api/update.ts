@@ -57,7 +57,7 @@ export function maxRestarting({ maxUnavailable = '100%' }: Type.Static<typeof Up
 }
 
 /** Those that remove nodes regardless of a PodDisruptionBudget (plan/health/platforms.ts). */
-const PLATFORMS = ['GKE', 'EKS', 'EKSAutoMode', 'AKS', 'Karpenter', 'CoreWeave', 'Spot'] as const;
+const PLATFORMS = ['GKE', 'EKS', 'EKSAutoMode', 'AKS', 'Karpenter', 'CoreWeave', 'Other', 'Spot'] as const;
 export type NodePlatform = (typeof PLATFORMS)[number];
 
 export const Disruption = Type.Object(
@@ -81,7 +81,8 @@ export const Disruption = Type.Object(
         maxItems: PLATFORMS.length,
         description:
           'Platforms that can remove nodes regardless of the budgets, and for which you have taken precautions or accept the risk: ' +
-          '`GKE`, `EKS`, `EKSAutoMode`, `AKS`, `Karpenter`, `CoreWeave`, `Spot`. Affects only the condition `DrainProtected`.',
+          '`GKE`, `EKS`, `EKSAutoMode`, `AKS`, `Karpenter`, `CoreWeave`, `Other` (any other cloud, and Cluster API), `Spot`. ' +
+          'Nodes of a platform that is not listed get no new members, and a cluster that has members there is `Stalled`.',
       }),
     ),
     guardPod: Type.Optional(

@@ -23,6 +23,7 @@ import { checkAddedPools, unplacedCandidates } from '../local/start/added-pools.
 import { nodeNames, planLocally } from '../local/start/local-plan.ts';
 import { adminAccess } from '../local/status.ts';
 import { fetchReports } from '../observe/admin-client.ts';
+import { whyTolerationsAreRefused } from '../plan/health/node-hazards.ts';
 import { drainDeadline } from '../plan/members/drain-deadline.ts';
 import { forecast, localPaths } from '../plan/members/forecast.ts';
 import { previewPools } from '../plan/pools/preview.ts';
@@ -97,6 +98,7 @@ NICs and nodes need. It counts one NIC for each RDMA resource, unless \`network.
     ];
     const rebalance = state === undefined ? [] : await describeMoves(cluster, { state, paths });
     const layout = decodeLayout(result.layout);
+    const bypass = state === undefined ? whyTolerationsAreRefused(chosen.cluster.spec) : undefined;
     const summary = {
       ...(rebalance.length === 0 ? {} : { rebalance }),
       writeDowntime: writeDowntime(layout),
@@ -107,7 +109,7 @@ NICs and nodes need. It counts one NIC for each RDMA resource, unless \`network.
       layout: result.layout,
       buckets: others.buckets.map(({ metadata, spec }) => ({ name: metadata.name, ...spec })),
       users: others.users.map(({ metadata, spec }) => ({ name: metadata.name, ...spec })),
-      warnings: result.warnings,
+      warnings: [...result.warnings, ...(bypass === undefined ? [] : [`Kubernetes would reject this as a new resource: ${bypass}`])],
       notes: [...repairs, ...chosen.notes, ...notes, ...others.notes],
       ...(state === undefined && { onKubernetes: forecast(chosen.cluster, { layout: result.layout }) }),
     };

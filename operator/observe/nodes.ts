@@ -3,6 +3,8 @@ import type { V1Node } from '@kubernetes/client-node';
 import { GKE_OPERATION } from '../api/annotations.ts';
 import type { ObservedNode } from '../plan/snapshot.ts';
 
+const MACHINE_ANNOTATION = 'cluster.x-k8s.io/machine';
+
 /** Resources are those with an allocatable amount above zero. */
 export function observeNode(node: V1Node): ObservedNode {
   const address = node.status?.addresses?.find((candidate) => candidate.type === 'InternalIP')?.address ?? '';
@@ -11,6 +13,8 @@ export function observeNode(node: V1Node): ObservedNode {
   const { name = '', labels = {}, annotations, deletionTimestamp } = node.metadata ?? {};
   const deleting = deletionTimestamp !== undefined;
   const operation = annotations?.[GKE_OPERATION];
+  const providerId = node.spec?.providerID;
+  const machineName = annotations?.[MACHINE_ANNOTATION];
   const resources = Object.entries(node.status?.allocatable ?? {})
     .filter(([, amount]) => !/^0+(\.0+)?[A-Za-z]*$/.test(amount))
     .map(([resource]) => resource);
@@ -20,6 +24,8 @@ export function observeNode(node: V1Node): ObservedNode {
     labels,
     resources: resources.toSorted(),
     taints: (node.spec?.taints ?? []).map(({ key, value, effect }) => ({ key, value, effect })),
+    ...(providerId !== undefined && { providerId }),
+    ...(machineName !== undefined && { machineName }),
     ready,
     cordoned,
     ...(deleting && { deleting }),

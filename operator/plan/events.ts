@@ -23,10 +23,10 @@ function warnOfExpiry(before: ClusterStatus, after: ClusterStatus): PlannedEvent
   return [{ type: 'Warning', reason: 'CertificateExpiresSoon', message: now.message }];
 }
 
-/** Not for all reasons of DrainProtected: guards are missing for a moment whenever they start. */
+/** Not for all reasons of DrainProtected: guards are missing for a moment whenever they start, and Stalled reports lasting problems. */
 function warnOfPlatform(before: ClusterStatus, after: ClusterStatus): PlannedEvent[] {
   const [was, now] = [before, after].map(({ conditions }) => conditions?.find(({ type }) => type === 'DrainProtected'));
-  if ((now?.reason !== 'BudgetNotEnforced' && now?.reason !== 'NodeMarkedForRemoval') || was?.reason === now.reason) return [];
+  if (now?.reason !== 'NodeMarkedForRemoval' || was?.reason === now.reason) return [];
   return [{ type: 'Warning', reason: now.reason, message: now.message }];
 }
 

@@ -9,6 +9,7 @@ import type { ClusterStatus, RolloutStatus } from '../api/status.ts';
 import { type Finding, type Findings, no, yes } from './conditions.ts';
 import { describeStates } from './health/member-names.ts';
 import { describeMember, type ObservedMember } from './health/members.ts';
+import { describeNodeHazards } from './health/node-hazards.ts';
 import { gravest } from './missing-secret.ts';
 import type { ObservedCluster } from './snapshot.ts';
 
@@ -41,7 +42,20 @@ type Wait = NonNullable<ClusterStatus['waiting']>;
 /** A missing Secret. Once it is overdue, it counts as a malformed one does. */
 type Late = { readonly finding: Finding; readonly isOverdue: boolean };
 
+/**
+ * A hazard to the members' drives needs an administrator, but holds nothing up. So it is Stalled beside whatever is in progress, and hides
+ * neither that nor another reason.
+ */
 export function assessProgress(input: ProgressInput, parts: Parts): Progress {
+  const { spec, members, cluster } = input;
+  const progress = assessChanges(input, parts);
+  if (spec === undefined || cluster.deleting || progress.Stalled.status === true) return progress;
+  const nodes = members.flatMap(({ node }) => node ?? []);
+  const hazards = describeNodeHazards(nodes, spec);
+  return hazards === undefined ? progress : { ...progress, Stalled: yes('BudgetNotEnforced', hazards) };
+}
+
+function assessChanges(input: ProgressInput, parts: Parts): Progress {
   const finding = [...Object.values(parts), ...input.unmet].find(({ isLate }) => isLate);
   if (finding === undefined || input.spec === undefined) return assess(input, parts, undefined);
   // It has a deadline of its own, which no other progress extends.

@@ -35,6 +35,10 @@ export type Candidate = {
   /** Allocatable resources with an amount above 0. */
   readonly resources: readonly string[];
   readonly taints?: readonly Taint[];
+  /** Its `spec.providerID`. */
+  readonly providerId?: string;
+  /** The name of its Machine in Cluster API. */
+  readonly machineName?: string;
   /** Why no pool can have the node: it is not ready, is cordoned, or belongs to another cluster. */
   readonly unfit?: string | undefined;
 };

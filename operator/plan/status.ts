@@ -214,7 +214,8 @@ function phaseOf(
   if (input.members.length === 0) return 'Pending';
   if (!input.bootstrapped) return 'Starting';
   if (conditions.Ready.status !== true && conditions.Ready.reason !== 'SetsFull') return 'Failed';
-  const isUnguarded = conditions.Stalled.status === true && ['GuardsMissing', 'GuardsRefused'].includes(conditions.DrainProtected.reason);
+  const isHeldUp = conditions.Stalled.status === true && conditions.Stalled.reason !== 'BudgetNotEnforced';
+  const isUnguarded = isHeldUp && ['GuardsMissing', 'GuardsRefused'].includes(conditions.DrainProtected.reason);
   return conditions.Degraded.status === true || isUnguarded ? 'Degraded' : 'Ready';
 }
 

@@ -46,8 +46,8 @@ test('every machine is replaced in turn, each drain waits for the backfill befor
   assert.ok(first !== undefined && survivor !== undefined);
   // A cordon stands for a machine that has not been created yet.
   await lake.kubectl('cordon', ...fresh.map(({ name }) => name));
-  await lake.kubectl('label', 'nodes', '--all', 'cloud.google.com/gke-nodepool=storage');
   await lake.change({ replacement: { automatic: { afterSeconds: 86_400 } }, disruption: { acknowledgedPlatforms: ['GKE'] } });
+  await lake.kubectl('label', 'nodes', '--all', 'cloud.google.com/gke-nodepool=storage');
   const [writer, reader] = [clientOf(lake, first), clientOf(lake, survivor)];
   context.after(() => [writer, reader].map((each) => each.destroy()));
   const archive = await storeArchive(writer);

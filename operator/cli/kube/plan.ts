@@ -9,7 +9,7 @@ import { isTooOld, OLDEST_RELEASE } from '../../../node/text/release.ts';
 import { RESTART_FIELDS } from '../../api/annotations.ts';
 import { GROUP, KIND, type OpenLakeCluster, SpecSchema, VERSION } from '../../api/cluster.ts';
 import type { PoolSpec } from '../../api/pool.ts';
-import type { ClusterStatus } from '../../api/status.ts';
+import type { ClusterStatus, MemberStatus } from '../../api/status.ts';
 import { splitUnknown } from '../../api/unknown-fields.ts';
 import { keepOf } from '../../api/update.ts';
 import { validateCluster } from '../../api/validate.ts';
@@ -22,7 +22,7 @@ import { describeProblems, readDocument } from '../../local/resource/read-resour
 import { observeNode } from '../../observe/nodes.ts';
 import { markTaken, observeOthers, type RawCluster } from '../../observe/observe.ts';
 import { listMembers } from '../../plan/health/member-names.ts';
-import { assessPlatforms } from '../../plan/health/platforms.ts';
+import { describeNodeHazards, whyTolerationsAreRefused } from '../../plan/health/node-hazards.ts';
 import { checkPools } from '../../plan/members/check-members.ts';
 import { drainDeadline, drainDeadlineLines } from '../../plan/members/drain-deadline.ts';
 import { forecast, forecastLines } from '../../plan/members/forecast.ts';
@@ -61,10 +61,12 @@ async function describePlan(
   const { name } = asked.cluster.metadata;
   const title = `cluster ${namespace}/${name}`;
   const live = await readLive(access, { namespace, name });
-  const refusal = await tryApply(access, document);
+  const before = live === undefined ? undefined : validateCluster(asResource(live, { namespace, name }));
+  // Checked here too, because the API server does not name the entry, and the dry run may be forbidden.
+  const bypass = before?.kind === 'invalid' ? undefined : whyTolerationsAreRefused(asked.cluster.spec, before?.cluster.spec);
+  const refusal = bypass === undefined ? await tryApply(access, document) : { message: bypass, final: true };
   if (refusal?.final === true) return { lines: [`${title}: the API server rejects it: ${refusal.message}`], refused: true };
   const notes = [...(refusal === undefined ? [] : [`server-side dry run skipped: ${refusal.message}`]), ...describeVersion(asked.cluster)];
-  const before = live === undefined ? undefined : validateCluster(asResource(live, { namespace, name }));
   if (live === undefined || before?.kind !== 'ok') {
     return { lines: [`${title} is new`, ...notes, ...describeNew(asked.cluster, await readNodes(access, { namespace }))], refused: false };
   }
@@ -77,10 +79,11 @@ async function describePlan(
     return { lines: [heading, ...changes.map((change) => `  ${change}`), ...notes, advice], refused: true };
   }
   const pools = await describePools(access, { cluster: asked.cluster, live });
-  const speed = describeSpeed(asked.cluster, status, await readNodes(access, { namespace }));
-  if (changes.length === 0) return { lines: [`${title}: nothing changes`, ...notes, ...pools.lines, ...speed], refused: pools.isRefused };
+  const nodes = await readNodes(access, { namespace });
+  const outlook = [...pools.lines, ...describeSpeed(asked.cluster, status, nodes), ...describeHazards(asked.cluster, status, nodes)];
+  if (changes.length === 0) return { lines: [`${title}: nothing changes`, ...notes, ...outlook], refused: pools.isRefused };
   const effects = describeEffects({ before: before.cluster, after: asked.cluster, status });
-  const lines = [`${title} changes:`, ...changes.map((change) => `  ${change}`), ...notes, ...effects, ...pools.lines, ...speed];
+  const lines = [`${title} changes:`, ...changes.map((change) => `  ${change}`), ...notes, ...effects, ...outlook];
   return { lines, refused: pools.isRefused };
 }
 
@@ -101,6 +104,16 @@ function describeSpeed(
     ...drainDeadlineLines(drainDeadline(cluster.spec, layout.sets)),
     ...forecastLines(forecast(cluster, { layout, rdma, placement, hasDefaultTls: s3Certificate !== undefined })),
   ];
+}
+
+function describeHazards(
+  { spec }: OpenLakeCluster,
+  { members = [] }: { readonly members?: readonly MemberStatus[] },
+  nodes: readonly ObservedNode[] | string,
+): readonly string[] {
+  const own = typeof nodes === 'string' ? [] : nodes.filter(({ name }) => members.some(({ nodeName }) => nodeName === name));
+  const hazards = describeNodeHazards(own, spec);
+  return hazards === undefined ? [] : [`warning: it would serve, but be Stalled (BudgetNotEnforced): ${hazards}`];
 }
 
 /** The move that is in progress, and those that the resource asks for. */
@@ -168,8 +181,6 @@ function describeNew(cluster: OpenLakeCluster, nodes: readonly ObservedNode[] | 
   const result = planWith(cluster, { status: { observedGeneration: -1 }, nodes });
   if (result.kind === 'blocked') return [`it would wait: ${result.message}`];
   const rdma = chooseRdma(cluster.spec, { members: result.members, nodes, recorded: undefined });
-  const chosen = nodes.filter(({ name }) => result.members.some(({ nodeName }) => nodeName === name));
-  const warnings = [...result.warnings, assessPlatforms(chosen, cluster.spec).warning ?? []].flat();
   return [
     `members would be ${listMembers(result.members)}`,
     ...result.layout.pools.map(
@@ -178,7 +189,8 @@ function describeNew(cluster: OpenLakeCluster, nodes: readonly ObservedNode[] | 
     ),
     ...drainDeadlineLines(drainDeadline(cluster.spec, result.layout.sets)),
     ...forecastLines(forecast(cluster, { layout: result.layout, rdma, placement: { members: result.members, nodes } })),
-    ...warnings.map((warning) => `warning: ${warning}`),
+    ...result.warnings.map((warning) => `warning: ${warning}`),
+    ...describeHazards(cluster, result, nodes),
   ];
 }
 

@@ -8,7 +8,8 @@ import type { Draft } from '../draft.ts';
 import { isLost, removalMarkOf, whyLeaving } from '../health/machine.ts';
 import { listNodes } from '../health/member-names.ts';
 import type { ObservedMember } from '../health/members.ts';
-import { assessPlatforms, whyGuardsAreBypassed } from '../health/platforms.ts';
+import { describeNodeHazards } from '../health/node-hazards.ts';
+import { platformsOf } from '../health/platforms.ts';
 import type { PlacedCluster } from '../members/place-members.ts';
 
 /** While new guards start, the Deployment still reports that those of its previous template were refused. */
@@ -40,8 +41,7 @@ export function checkGuards({ snapshot, status }: Draft, { children, resource }:
 /** An acknowledgement covers what a platform may do, and neither a removal that it has announced nor guards that hold no drain. */
 function checkPlatforms(members: readonly ObservedMember[], spec: ClusterSpec): Finding {
   const nodes = members.flatMap(({ node }) => node ?? []);
-  const { acknowledged, warning } = assessPlatforms(nodes, spec);
-  const warnings = [whyGuardsAreBypassed(nodes, spec), warning].filter((text) => text !== undefined);
+  const hazards = describeNodeHazards(nodes, spec);
   const marked = members.flatMap((observed) => {
     const mark = observed.node && removalMarkOf(observed);
     return mark === undefined ? [] : [{ name: observed.member.nodeName, mark }];
@@ -53,9 +53,10 @@ function checkPlatforms(members: readonly ObservedMember[], spec: ClusterSpec): 
         ? 'set spec.replacement.automatic, or move their members with kubectl openlake replace'
         : 'MembershipStable shows their replacement';
     const removal = `marked for removal (${marks}), which a budget may only delay: ${listNodes(marked.map(({ name }) => name))}`;
-    return no('NodeMarkedForRemoval', [removal, outlook, ...warnings].join('; '));
+    return no('NodeMarkedForRemoval', [removal, outlook, ...(hazards === undefined ? [] : [hazards])].join('; '));
   }
-  if (warnings.length > 0) return no('BudgetNotEnforced', warnings.join('; '));
+  if (hazards !== undefined) return no('BudgetNotEnforced', hazards);
+  const acknowledged = [...new Set(nodes.flatMap(platformsOf).map(({ name }) => name))];
   if (acknowledged.length === 0) return yes('Guarded');
   return yes('PlatformAcknowledged', `guards run, and spec.disruption.acknowledgedPlatforms has ${acknowledged.join(', ')}`);
 }

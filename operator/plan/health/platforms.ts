@@ -1,14 +1,15 @@
 /**
- * Recognizes the platforms on which a PodDisruptionBudget only delays the removal of a node, by the labels that they give their Nodes.
+ * Recognizes the platforms on which a PodDisruptionBudget only delays the removal of a node, by what they write on their Nodes.
  *
  * Their settings are not visible in a Node, so only an administrator can say that they are safe. docs/operating/platforms.md has the sources.
  */
 import type { ClusterSpec } from '../../api/cluster.ts';
+import { KARPENTER_TAINTS } from '../../api/drain-taints.ts';
 import type { NodePlatform } from '../../api/update.ts';
-import { type Taint, taintText, tolerates } from '../../desired/tolerations.ts';
+import type { Taint } from '../../desired/tolerations.ts';
 import type { Candidate } from '../snapshot.ts';
 import { COREWEAVE_STATE, EKS_NODE_GROUP } from './machine.ts';
-import { listNodes } from './member-names.ts';
+import { isProviderManaged } from './providers.ts';
 
 type Platform = {
   readonly name: NodePlatform;
@@ -19,14 +20,6 @@ type Platform = {
   /** It deletes a node without waiting for the pods that tolerate one of these. */
   readonly drainTaints?: readonly Taint[];
 };
-
-const CORDON: Taint = { key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' };
-
-/** Of its APIs v1 and v1beta1. */
-const KARPENTER_TAINTS: readonly Taint[] = [
-  { key: 'karpenter.sh/disrupted', effect: 'NoSchedule' },
-  { key: 'karpenter.sh/disruption', value: 'disrupting', effect: 'NoSchedule' },
-];
 
 /**
  * The first match counts: Auto Mode is built on Karpenter, which also runs on AKS and with the labels of node groups, and CoreWeave's
@@ -79,6 +72,13 @@ const MANAGERS: readonly Platform[] = [
   },
 ];
 
+const OTHER: Platform = {
+  name: 'Other',
+  labels: [],
+  hazard: 'a cloud provider or Cluster API can replace the machine, and its local drives, in an upgrade, a repair or a scale-in',
+  remedy: 'disable automatic upgrades, repairs and autoscaling for these nodes, and set no drain timeout',
+};
+
 const SPOT: Platform = {
   name: 'Spot',
   labels: [
@@ -87,54 +87,51 @@ const SPOT: Platform = {
     'eks.amazonaws.com/capacityType=SPOT',
     'karpenter.sh/capacity-type=spot',
     'kubernetes.azure.com/scalesetpriority=spot',
+    'kubernetes.azure.com/priority=spot',
+    'cloud.google.com/gke-provisioning=spot',
+    'oci.oraclecloud.com/oke-is-preemptible=true',
+    'cluster.x-k8s.io/interruptible',
+    'machine.openshift.io/interruptible-instance',
+    'node-role.kubernetes.io/spot-worker',
+    'node.kubernetes.io/lifecycle=spot',
   ],
   hazard: 'Spot instances are reclaimed within minutes, often together',
   remedy: 'use on-demand or reserved capacity',
 };
 
-type Node = Pick<Candidate, 'name' | 'labels'>;
+export type PlatformNode = Pick<Candidate, 'name' | 'labels' | 'providerId' | 'machineName'>;
 
-function platformsOf({ labels }: Node): Platform[] {
-  const has = (label: string): boolean => {
+function hasLabelOf({ labels }: PlatformNode, platform: Platform): boolean {
+  return platform.labels.some((label) => {
     const [key = '', value] = label.split('=');
     return value === undefined ? key in labels : labels[key] === value;
-  };
-  return [MANAGERS, [SPOT]].flatMap((platforms) => platforms.find((platform) => platform.labels.some(has)) ?? []);
+  });
 }
 
-export function isSpot(node: Node): boolean {
-  return platformsOf(node).includes(SPOT);
+export function isSpot(node: PlatformNode): boolean {
+  return hasLabelOf(node, SPOT);
 }
 
-const explain = (taint: Taint, effect: string): string =>
-  `spec.pod.tolerations tolerates ${taintText(taint)}, so ${effect}: tolerate only the taints that the nodes always have, by their keys`;
-
-/** How `pod.tolerations`, which guards have too, lets a drain pass the budget; undefined if it does not. */
-export function whyGuardsAreBypassed(nodes: readonly Node[], { pod }: ClusterSpec): string | undefined {
-  const isTolerated = (taint: Taint): boolean => pod.tolerations?.some((toleration) => tolerates(toleration, taint)) === true;
-  const ignored = nodes
-    .flatMap(platformsOf)
-    .flatMap(({ drainTaints = [] }) => drainTaints)
-    .find(isTolerated);
-  if (ignored !== undefined) return explain(ignored, 'Karpenter deletes a node without waiting for its guard');
-  return isTolerated(CORDON) ? explain(CORDON, 'an evicted guard returns to the drained node and releases the next drain') : undefined;
+export function platformsOf(node: PlatformNode): Platform[] {
+  const manager = MANAGERS.find((platform) => hasLabelOf(node, platform)) ?? (isProviderManaged(node) ? OTHER : undefined);
+  return [...(manager === undefined ? [] : [manager]), ...(isSpot(node) ? [SPOT] : [])];
 }
 
-export type PlatformRisks = {
-  readonly acknowledged: readonly NodePlatform[];
-  /** What the others do and how to stop it; undefined if there are none. */
-  readonly warning: string | undefined;
-};
+export function unacknowledgedPlatforms(node: PlatformNode, { disruption }: ClusterSpec): Platform[] {
+  return platformsOf(node).filter(({ name }) => disruption.acknowledgedPlatforms?.includes(name) !== true);
+}
 
-export function assessPlatforms(nodes: readonly Node[], { disruption }: ClusterSpec): PlatformRisks {
-  const found = nodes.flatMap((node) => platformsOf(node).map((platform) => ({ platform, nodeName: node.name })));
-  const platforms = [...new Set(found.map(({ platform }) => platform))];
-  const acknowledged = platforms.map(({ name }) => name).filter((name) => disruption.acknowledgedPlatforms?.includes(name) === true);
-  const open = platforms.filter(({ name }) => !acknowledged.includes(name));
-  if (open.length === 0) return { acknowledged, warning: undefined };
-  const hazards = open.map(({ hazard, remedy }) => `${hazard}: ${remedy}`);
-  const how = `see platforms.md in the manual, then add ${open.map(({ name }) => name).join(', ')} to spec.disruption.acknowledgedPlatforms`;
-  const names = new Set(found.filter(({ platform }) => open.includes(platform)).map(({ nodeName }) => nodeName));
-  // The names come last, because a long message is cut off.
-  return { acknowledged, warning: [...hazards, how, `drives can be erased on ${listNodes([...names])}`].join('; ') };
+export function describeHazards(platforms: readonly Platform[]): string {
+  return platforms.map(({ hazard, remedy }) => `${hazard}: ${remedy}`).join('; ');
+}
+
+export function howToAcknowledge(platforms: readonly Platform[]): string {
+  return `see platforms.md in the manual, then add ${platforms.map(({ name }) => name).join(', ')} to spec.disruption.acknowledgedPlatforms`;
+}
+
+/** Why the node gets no new member; undefined if its platform keeps it, or is acknowledged. */
+export function whyPlatformIsRefused(node: PlatformNode, spec: ClusterSpec): string | undefined {
+  const platforms = unacknowledgedPlatforms(node, spec);
+  // The field comes first, because the message of a pool is short.
+  return platforms.length === 0 ? undefined : `can be erased by its platform (${howToAcknowledge(platforms)}): ${describeHazards(platforms)}`;
 }

@@ -8,6 +8,7 @@ import type { PoolSpec } from '../../api/pool.ts';
 import type { MemberStatus } from '../../api/status.ts';
 import { type Toleration, taintText, tolerationsOf, untoleratedTaint } from '../../desired/tolerations.ts';
 import { isDriverLoading, OFED_WAIT } from '../health/machine.ts';
+import { isSpot, whyPlatformIsRefused } from '../health/platforms.ts';
 import { describeMismatch } from '../match-labels.ts';
 import type { Candidate } from '../snapshot.ts';
 import { isRdmaResource } from './rdma.ts';
@@ -40,6 +41,8 @@ const RDMA_LABELS = [
   'feature.node.kubernetes.io/pci-0207_15b3.present',
 ] as const;
 
+type Checked = { readonly candidate: Candidate; readonly reason: string | undefined; readonly isErasable?: true };
+
 /** Members for every pool. Those in `members` stay as they are, and new ids continue after the highest, from `firstId` at least. */
 export function chooseMembers(
   cluster: OpenLakeCluster,
@@ -48,19 +51,23 @@ export function chooseMembers(
   const members = [...nodes.members];
   const rejected: Rejection[] = [];
   const tolerations = tolerationsOf(cluster.spec);
+  // Adopted drives are where they are, and in their original order. A pool that is added later is new, although `adopt` stays in the spec.
+  const isAdopting = cluster.spec.adopt !== undefined && nodes.members.length === 0;
   for (const pool of cluster.spec.pools) {
     if (members.some((member) => member.pool === pool.name)) continue;
-    const checked = nodes.candidates.map((candidate) => {
+    const checked = nodes.candidates.map((candidate): Checked => {
       const holder = members.find((member) => member.nodeName === candidate.name);
       const reason = holder === undefined ? whyNotEligible(candidate, pool, { tolerations }) : `is a member of pool ${holder.pool} already`;
-      return { candidate, reason };
+      const hazard = reason === undefined && !isAdopting ? whyPlatformIsRefused(candidate, cluster.spec) : undefined;
+      return hazard === undefined ? { candidate, reason } : { candidate, reason: hazard, isErasable: true };
     });
     const eligible = checked.flatMap(({ candidate, reason }) => (reason === undefined ? [candidate] : []));
     rejected.push(...missing(nodes.candidates, pool), ...passedOver(checked, pool));
     const wanted = pool.nodes.count;
     if (eligible.length < wanted) return { kind: 'short', pool: pool.name, found: eligible.length, wanted, rejected };
     const firstId = members.reduce((next, member) => Math.max(next, member.id + 1), nodes.firstId ?? 0);
-    for (const [index, node] of spread(eligible, pool).slice(0, wanted).entries()) {
+    const ordered = isAdopting ? spread(eligible, pool) : withSpotLast(eligible, pool);
+    for (const [index, node] of ordered.slice(0, wanted).entries()) {
       members.push({ id: firstId + index, pool: pool.name, nodeName: node.name, address: node.address, zone: zoneOf(node, pool) });
     }
   }
@@ -73,14 +80,14 @@ function missing(candidates: readonly Candidate[], pool: PoolSpec): Rejection[] 
   return absent.map((nodeName) => ({ nodeName, pool: pool.name, reason: 'does not exist' }));
 }
 
-/** Nodes that were not chosen. Those that the pool names or selects come first, since a large cluster has hundreds of others. */
-function passedOver(
-  checked: readonly { readonly candidate: Candidate; readonly reason: string | undefined }[],
-  pool: PoolSpec,
-): Rejection[] {
-  const rank = (node: Candidate): number => (isSelected(node, pool) ? 0 : 1);
+/**
+ * Nodes that were not chosen. A large cluster has hundreds, and messages are cut off. So those that lack only an acknowledgement come first,
+ * and then the others that the pool names or selects.
+ */
+function passedOver(checked: readonly Checked[], pool: PoolSpec): Rejection[] {
+  const rank = ({ candidate, isErasable }: Checked): number => (isErasable ? 0 : isSelected(candidate, pool) ? 1 : 2);
   return checked
-    .toSorted((left, right) => rank(left.candidate) - rank(right.candidate) || compareNames(left.candidate.name, right.candidate.name))
+    .toSorted((left, right) => rank(left) - rank(right) || compareNames(left.candidate.name, right.candidate.name))
     .flatMap(({ candidate, reason }) => (reason === undefined ? [] : [{ nodeName: candidate.name, pool: pool.name, reason }]));
 }
 
@@ -123,6 +130,13 @@ function hasRdma(node: Candidate): boolean {
 
 export function zoneOf(node: Candidate, pool: PoolSpec): string {
   return node.labels[pool.nodes.topologyKey] ?? '';
+}
+
+/** A Spot instance is worse than a node without RDMA, or one more in the same zone. */
+function withSpotLast(eligible: readonly Candidate[], pool: PoolSpec): Candidate[] {
+  if (pool.nodes.names !== undefined) return spread(eligible, pool);
+  const { lasting = [], spot = [] } = Object.groupBy(eligible, (node) => (isSpot(node) ? 'spot' : 'lasting'));
+  return [...spread(lasting, pool), ...spread(spot, pool)];
 }
 
 /** In the order of nodes.names, or else round-robin across zones. Nodes with RDMA come first if the pool prefers them. */

@@ -5,7 +5,7 @@ import type { LayoutStatus, MemberStatus } from '../../api/status.ts';
 import type { ResourcesByPool } from '../../desired/config.ts';
 import { stallingTaint, taintText, tolerationsOf } from '../../desired/tolerations.ts';
 import { whyLeaving } from '../health/machine.ts';
-import { isSpot } from '../health/platforms.ts';
+import { isSpot, unacknowledgedPlatforms } from '../health/platforms.ts';
 import { describeMismatch } from '../match-labels.ts';
 import { inOrderOfPreference, whyNotEligible, zoneOf } from '../members/choose-members.ts';
 import { isReserved, whyNotBlank } from '../members/former-nodes.ts';
@@ -38,9 +38,9 @@ const hasTaint = ({ taints = [] }: ObservedNode, key: string): boolean => taints
  * Nodes that may be removed come last, but are better than no spare. The Cluster Autoscaler taints every idle node that it could remove,
  * and keeps it once a guard runs there. Nothing keeps a Spot instance.
  */
-function riskOf(node: ObservedNode): number {
-  if (isSpot(node)) return 2;
-  return hasTaint(node, UNNEEDED) ? 1 : 0;
+function riskOf(node: ObservedNode, { spec }: OpenLakeCluster): number {
+  if (isSpot(node)) return 4;
+  return (unacknowledgedPlatforms(node, spec).length > 0 ? 2 : 0) + (hasTaint(node, UNNEEDED) ? 1 : 0);
 }
 
 /** Why this node cannot take over the member; undefined if it can. */
@@ -92,8 +92,8 @@ export function chooseSpare(member: MemberStatus, fleet: PlacedFleet): { readonl
   const free = fleet.nodes.filter(({ name }) => !taken.has(name));
   const checked = free.map((node) => ({ node, why: whyNotSpare(member, node, fleet) }));
   const eligible = checked.flatMap(({ node, why }) => (why === undefined ? [node] : []));
-  const leastRisk = Math.min(...eligible.map(riskOf));
-  const safest = eligible.filter((node) => riskOf(node) === leastRisk);
+  const leastRisk = Math.min(...eligible.map((node) => riskOf(node, fleet.resource)));
+  const safest = eligible.filter((node) => riskOf(node, fleet.resource) === leastRisk);
   const [best] = inOrderOfPreference(safest, poolOf(member, fleet));
   if (best !== undefined) return { nodeName: best.name };
   if (checked.length === 0) return { problem: 'every node is a member' };

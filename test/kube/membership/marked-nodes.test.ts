@@ -20,6 +20,7 @@ const SPEC = {
   update: { minReadySeconds: 0 },
   replacement: { automatic: { afterSeconds: 86_400 } },
 };
+const ACKNOWLEDGED = { ...SPEC, disruption: { acknowledgedPlatforms: ['EKS'] } };
 
 let cluster: KubeCluster;
 let load: VerifiedLoad;
@@ -51,19 +52,27 @@ describe('nodes that are all marked for removal', () => {
     await cluster.plane.kubectlMust('cordon', ...[4, 5, 6, 7].map(nameOf));
     await cluster.startOperator();
     await cluster.apply(SPEC);
-    await cluster.waitFor('the cluster to serve', allMembersServe);
-    load = await startLoad(cluster, endpointOf(2));
   });
   after(async () => {
     await load?.pause();
     await cluster?.[Symbol.asyncDispose]();
   });
 
+  test('no member is chosen before the platform is acknowledged', async () => {
+    const status = await cluster.waitFor('the refusal', (seen) => seen.candidates !== undefined);
+    assert.equal(status.members, undefined);
+    assert.match(condition(status, 'NodesEligible').message, /add EKS to spec.disruption.acknowledgedPlatforms/);
+    await cluster.apply(ACKNOWLEDGED);
+    await cluster.waitFor('the cluster to serve', allMembersServe);
+    load = await startLoad(cluster, endpointOf(2));
+  });
+
   test('the platform is reported until it is acknowledged', async () => {
+    await cluster.apply(SPEC);
     const status = await cluster.waitFor('the platform', (seen) => protection(seen) === 'BudgetNotEnforced');
-    assert.equal(condition(status, 'Stalled').status, 'False');
+    assert.deepEqual([condition(status, 'Stalled').reason, condition(status, 'Ready').status], ['BudgetNotEnforced', 'True']);
     await assert.rejects(cluster.apply({ ...SPEC, disruption: { acknowledgedPlatforms: ['eks'] } }), /acknowledgedPlatforms.*"EKS"/);
-    await cluster.apply({ ...SPEC, disruption: { acknowledgedPlatforms: ['EKS'] } });
+    await cluster.apply(ACKNOWLEDGED);
     await cluster.waitFor('the acknowledgement', (seen) => protection(seen) === 'PlatformAcknowledged');
   });
 

@@ -78,6 +78,32 @@ test('plan shows the nodes and fault tolerance of a new cluster, and what would 
   assert.deepEqual([refused.code, /the API server rejects it: .*422 Invalid/.test(refused.output)], [1, true], refused.output);
 });
 
+test('plan names the platform of nodes that can be erased, and refuses a toleration only if it is added', async () => {
+  await using kube = await startFakeKube();
+  const tolerant = { pod: { tolerations: [{ operator: 'Exists' }] } };
+  createResource(kube, tolerant);
+  await using operator = startOperator(kube);
+  await eventually(() => isDone(kube));
+  assert.ok(operator.lines.length > 0);
+  for (const node of kube.store.list('/api/v1/nodes'))
+    kube.store.put({ collection: '/api/v1/nodes', name: node.metadata?.name ?? '' }, { ...node, spec: { providerID: 'gce://a/b/c' } });
+  const run = on(kube);
+  const plan = (fields: object): Promise<Outcome> =>
+    run(
+      'plan',
+      '--file',
+      resourceFile(({ spec }) => Object.assign(spec, fields)),
+    );
+  const existing = await plan(tolerant);
+  assert.equal(existing.code, 0);
+  assert.match(existing.output, /it would serve, but be Stalled .*spec.pod.tolerations .*add Other to spec.disruption/);
+  kube.store.remove(place);
+  assert.match((await plan({})).output, /it would wait: .*0 are eligible\n.*node-3: can be erased by its platform .*add Other to /);
+  const added = await plan(tolerant);
+  assert.equal(added.code, 1);
+  assert.match(added.output, /rejects it: spec.pod.tolerations\[0\] = \{"operator":"Exists"\}: expected no toleration/);
+});
+
 test('plan says how to upgrade a cluster whose nodes are too old, also before the operator does', async () => {
   await using kube = await startFakeKube();
   createResource(kube, { version: '0.5.0' });

@@ -1,10 +1,10 @@
-/** What DrainProtected says on platforms where a budget is only a delay. */
+/** What the status of a running cluster says on platforms where a budget is only a delay. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { planPass } from '../../../../operator/plan/pass.ts';
 import type { ObservedNode, Snapshot } from '../../../../operator/plan/snapshot.ts';
 import { runningSnapshot, samplePod } from '../../sample-snapshot.ts';
-import { condition, conditionText, withFields } from '../pass-views.ts';
+import { condition, conditionText, message, withFields } from '../pass-views.ts';
 
 /** Four guarded members and a spare. */
 function guarded(changes: Readonly<Record<string, Partial<ObservedNode>>>): Snapshot {
@@ -35,17 +35,18 @@ const platforms: readonly (readonly [string, Record<string, string>, RegExp])[] 
 ];
 
 for (const [name, labels, setting] of platforms) {
-  test(`a member on ${name} is not protected until that is acknowledged, and the cluster stays Ready`, () => {
+  test(`a member on ${name} makes the cluster Stalled until that is acknowledged, and it stays Ready`, () => {
     const snapshot = guarded({ 'node-2': { labels } });
     const { status, events } = planPass(snapshot);
     assert.match(protection(snapshot), new RegExp(`^False BudgetNotEnforced: .*add ${name} to spec.disruption.acknowledged.* node-2$`));
-    assert.match(protection(snapshot), setting);
+    assert.match(message(status, 'Stalled'), setting);
     assert.deepEqual(
       [status.phase, condition(status, 'Reconciling'), condition(status, 'Stalled'), events.map(({ reason }) => reason)],
-      ['Ready', 'False UpToDate', 'False NotStalled', ['BudgetNotEnforced']],
+      ['Ready', 'False UpToDate', 'True BudgetNotEnforced', ['BudgetNotEnforced']],
     );
     assert.deepEqual(planPass({ ...snapshot, cluster: { ...snapshot.cluster, status } }).events, []);
     assert.match(protection(acknowledge(snapshot, name)), /^True PlatformAcknowledged: /);
+    assert.equal(condition(planPass(acknowledge(snapshot, name)).status, 'Stalled'), 'False NotStalled');
   });
 }
 
@@ -70,7 +71,7 @@ test('guards that tolerate the taint of a drain protect nothing, whatever is ack
     protection(tolerating({}, all)),
     /^False BudgetNotEnforced: .* node.kubernetes.io\/unschedulable:NoSchedule, so an evicted /,
   );
-  assert.equal(condition(planPass(tolerating({}, all)).status, 'Stalled'), 'False NotStalled');
+  assert.equal(condition(planPass(tolerating({}, all)).status, 'Stalled'), 'True BudgetNotEnforced');
   assert.match(protection(tolerating({}, disrupted)), /^True /);
   for (const toleration of [
     { ...all, effect: 'NoExecute' },
@@ -88,4 +89,25 @@ test('the longest warning for one node keeps its remedy and the name of the node
 test('nodes that are no members do not count, and a missing guard comes first', () => {
   assert.equal(protection(guarded({ 'node-4': { labels: GKE } })), 'True Guarded: ');
   assert.match(protection({ ...guarded({ 'node-0': { labels: GKE } }), guards: [] }), /^False GuardsMissing/);
+});
+
+test('the hazard is Stalled whatever DrainProtected reports, but tolerations are none without guards', () => {
+  const snapshot = guarded({ 'node-0': { labels: GKE } });
+  const others: readonly Snapshot[] = [
+    { ...snapshot, guards: [] },
+    withFields(snapshot, { disruption: { guard: false } }),
+    withFields(snapshot, { paused: true }),
+    guarded({ 'node-0': { labels: { ...GKE, 'operation.gke.io/type': 'drain' } } }),
+    guarded({ 'node-0': { providerId: 'aws:///eu-west-1a/i-0123' } }),
+  ];
+  for (const { status } of others.map((other) => planPass(other)))
+    assert.deepEqual([status.phase, condition(status, 'Stalled')], ['Ready', 'True BudgetNotEnforced']);
+  const unguarded = withFields(guarded({}), { disruption: { guard: false }, pod: { tolerations: [{ operator: 'Exists' }] } });
+  assert.equal(condition(planPass(unguarded).status, 'Stalled'), 'False NotStalled');
+});
+
+test('a hazard hides no other reason', () => {
+  const snapshot = withFields(guarded({ 'node-0': { labels: GKE } }), { update: { type: 'OnApproval' }, io: { memory: '16Gi' } });
+  const pods = snapshot.pods.map((pod) => ({ ...pod, revision: 'old' }));
+  assert.match(condition(planPass({ ...snapshot, pods }).status, 'Stalled'), /^True WaitingForApproval/);
 });
