@@ -30,7 +30,7 @@ export type Device = {
   readonly isOpen: boolean;
 };
 
-/** The IPv4 addresses of a network interface, which sysfs does not show. */
+/** The IP addresses of an interface in this network namespace, which sysfs does not show. */
 export type AddressesOf = (name: string) => readonly string[];
 
 export const DEVICES = 'sys/class/infiniband';
@@ -51,7 +51,7 @@ export function readDevice(sysfs: Sysfs, name: string, addressesOf: AddressesOf 
   const folders = sysfs.list(DEVICES, name, 'ports').map((number) => `${DEVICES}/${name}/ports/${number}`);
   return {
     name,
-    interfaces: [...new Set([...interfacesOf(sysfs, name), ...folders.flatMap((folder) => interfacesOfPort(sysfs, folder))])],
+    interfaces: [...new Set([...interfacesOf(sysfs, name), ...folders.flatMap((folder) => interfacesOfPort(sysfs, folder, addressesOf))])],
     ports: folders.map((folder) => readPort(sysfs, folder, addressesOf)),
   };
 }
@@ -68,13 +68,15 @@ export function addressMarkOf(sysfs: Sysfs, folder: string, addressesOf: Address
     gids.push(gid);
     unused = /^[0:]*$/.test(gid) ? unused + 1 : 0;
   }
-  return [...gids, ...ipoibInterfaces(sysfs, folder).flatMap((name) => addressesOf(name))];
+  // An interface shows its addresses only once it is up, which can be later.
+  const inTable = gids.flatMap((gid, index) => (isRoutable(gid) ? [sysfs.read(folder, 'gid_attrs/ndevs', String(index))] : []));
+  return [...gids, ...[...new Set(inTable), ...ipoibInterfaces(sysfs, folder)].flatMap((name) => addressesOf(name))];
 }
 
 function readPort(sysfs: Sysfs, folder: string, addressesOf: AddressesOf): Port {
   const linkLayer = sysfs.read(folder, 'link_layer');
-  const bindings = linkLayer === 'InfiniBand' ? infiniBandBindings(sysfs, folder, addressesOf) : roceBindings(sysfs, folder);
-  const [name] = interfacesOfPort(sysfs, folder);
+  const bindings = linkLayer === 'InfiniBand' ? infiniBandBindings(sysfs, folder, addressesOf) : roceBindings(sysfs, folder, addressesOf);
+  const [name] = interfacesOfPort(sysfs, folder, addressesOf);
   return {
     number: Number(path.basename(folder)),
     state: sysfs.read(folder, 'state').replace(/^\d+: */, ''),
@@ -93,9 +95,17 @@ export function interfacesOf(sysfs: Sysfs, device: string): readonly string[] {
   return sysfs.has(DEVICES, device, 'parent') ? [sysfs.read(DEVICES, device, 'parent')] : [];
 }
 
-function interfacesOfPort(sysfs: Sysfs, folder: string): readonly string[] {
-  const inTable = sysfs.list(folder, 'gid_attrs/ndevs').map((index) => sysfs.read(folder, 'gid_attrs/ndevs', index));
-  return [...inTable.filter((name) => name !== ''), ...ipoibInterfaces(sysfs, folder)];
+/** The table begins with the port's own interface. Of the others, those with only foreign addresses belong to jobs. */
+function interfacesOfPort(sysfs: Sysfs, folder: string, addressesOf: AddressesOf): readonly string[] {
+  const entries = sysfs.list(folder, 'gid_attrs/ndevs').flatMap((index) => {
+    const name = sysfs.read(folder, 'gid_attrs/ndevs', index);
+    return name === '' ? [] : [{ name, gid: sysfs.read(folder, 'gids', index) }];
+  });
+  const own = [...Map.groupBy(entries, ({ name }) => name)].filter(([name, ofName], position) => {
+    const gids = ofName.map(({ gid }) => gid).filter(isRoutable);
+    return position === 0 || gids.length === 0 || gids.some((gid) => isAmong(gid, addressesOf(name)));
+  });
+  return [...own.map(([name]) => name), ...ipoibInterfaces(sysfs, folder)];
 }
 
 /**
@@ -114,17 +124,29 @@ export function isIpoib(sysfs: Sysfs, name: string): boolean {
 
 /** InfiniBand has its IP addresses on IPoIB interfaces. Without them, a port is still reached by its first GID. */
 function infiniBandBindings(sysfs: Sysfs, folder: string, addressesOf: AddressesOf): readonly Binding[] {
-  const ofIpoib = ipoibInterfaces(sysfs, folder).flatMap((name) => addressesOf(name).map((address) => ({ interface: name, address })));
+  const all = ipoibInterfaces(sysfs, folder).flatMap((name) => addressesOf(name).map((address) => ({ interface: name, address })));
+  const ofIpoib = all.filter(({ address }) => isIPv4(address));
   return ofIpoib.length > 0 ? ofIpoib : [{ interface: '', address: sysfs.read(folder, 'gids/0') }];
 }
 
-/** RoCE v2 has a port's addresses in its GID table. Unused entries are zero, and link-local ones lead nowhere without a zone. */
-function roceBindings(sysfs: Sysfs, folder: string): readonly Binding[] {
+/** RoCE v2 has a port's addresses in its GID table. The kernel fills that from all network namespaces, so it has those of jobs too. */
+function roceBindings(sysfs: Sysfs, folder: string, addressesOf: AddressesOf): readonly Binding[] {
   return sysfs.list(folder, 'gids').flatMap((index) => {
     const gid = sysfs.read(folder, 'gids', index);
-    if (/^([0:]*$|fe80:)/.test(gid) || !sysfs.read(folder, 'gid_attrs/types', index).endsWith('v2')) return [];
-    return [{ interface: sysfs.read(folder, 'gid_attrs/ndevs', index), address: addressIn(gid) ?? gid }];
+    if (!isRoutable(gid) || !sysfs.read(folder, 'gid_attrs/types', index).endsWith('v2')) return [];
+    const name = sysfs.read(folder, 'gid_attrs/ndevs', index);
+    return isAmong(gid, addressesOf(name)) ? [{ interface: name, address: addressIn(gid) ?? gid }] : [];
   });
+}
+
+/** Unused entries are zero, and link-local ones lead nowhere without a zone. */
+function isRoutable(gid: string): boolean {
+  return !/^([0:]*$|fe80:)/.test(gid);
+}
+
+function isAmong(gid: string, addresses: readonly string[]): boolean {
+  const wanted = ipaddr.isValid(gid) ? ipaddr.process(gid).toString() : undefined;
+  return addresses.some((address) => ipaddr.process(address).toString() === wanted);
 }
 
 export function openDevices(sysfs: Sysfs): readonly string[] {
@@ -138,8 +160,8 @@ function addressIn(gid: string): string | undefined {
   return address?.kind() === 'ipv4' ? address.toString() : undefined;
 }
 
-/** Only interfaces that are up have addresses here. The call fails in sandboxes that block netlink. */
+/** Only interfaces that are up have addresses here, also under labels such as `eth0:1`. The call fails in sandboxes that block netlink. */
 function hostAddresses(name: string): readonly string[] {
-  const all = readOr([], () => networkInterfaces()[name] ?? []);
-  return all.filter(({ family }) => family === 'IPv4').map(({ address }) => address);
+  const own = Object.entries(readOr({}, networkInterfaces)).filter(([label]) => label === name || label.startsWith(`${name}:`));
+  return own.flatMap(([, addresses = []]) => addresses.map(({ address }) => address));
 }

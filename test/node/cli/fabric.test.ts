@@ -48,8 +48,9 @@ test('a machine with a RoCE NIC is read as it is', (t) => {
     'proc/self/limits': 'Max locked memory         unlimited            unlimited            bytes\n',
     'proc/self/status': 'CapEff:\t0000000000000000\n',
   });
-  assert.deepEqual(readMachine(root), sound);
-  assert.deepEqual(diagnoseHost(readMachine(root), tools), []);
+  const machine = readMachine(root, () => ['10.0.0.1']);
+  assert.deepEqual(machine, sound);
+  assert.deepEqual(diagnoseHost(machine, tools), []);
 });
 
 test('InfiniBand serves only clients without an address on an IPoIB interface, whose MTU does not matter', (t) => {

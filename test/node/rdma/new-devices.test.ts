@@ -4,7 +4,7 @@ import { cpSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { NewDevices } from '../../../node/rdma/new-devices.ts';
-import { deviceFiles, type Files, infiniBandPort, ipoibInterface, writeTree } from './sysfs-tree.ts';
+import { deviceFiles, type Files, infiniBandPort, ipoibInterface, roceAddress, writeTree } from './sysfs-tree.ts';
 
 const NO_ADDRESS = '0000:0000:0000:0000:0000:0000:0000:0000';
 const BOOT_ID = 'proc/sys/kernel/random/boot_id';
@@ -25,7 +25,8 @@ function roce(index: number, { state = '4: ACTIVE', gid = `0000:0000:0000:0000:0
 function startHost(t: TestContext, files: Files, names?: readonly string[]) {
   const root = writeTree(t, { [BOOT_ID]: 'first', ...files });
   const ipoibAddresses: string[] = [];
-  const addressesOf = (): readonly string[] => ipoibAddresses;
+  const interfaces: Record<string, readonly string[]> = { eth0: ['10.0.0.1', '10.0.9.9'], eth1: ['10.0.1.1'], ib0: ipoibAddresses };
+  const addressesOf = (name: string): readonly string[] => interfaces[name] ?? [];
   const startNode = (): NewDevices => {
     const devices = new NewDevices({ root, names, addressesOf });
     t.after(() => devices[Symbol.dispose]());
@@ -34,6 +35,7 @@ function startHost(t: TestContext, files: Files, names?: readonly string[]) {
   return {
     root,
     ipoibAddresses,
+    interfaces,
     startNode,
     node: startNode(),
     write: (more: Files) => cpSync(writeTree(t, more), root, { recursive: true }),
@@ -89,6 +91,22 @@ test('a link that flaps, or another address, is no new device', (t) => {
   }
 });
 
+test("a job's address on a rail that has none of the host is no new device", (t) => {
+  const { node, write } = startHost(t, { ...roce(0, { gid: NO_ADDRESS }), ...roce(1, { gid: NO_ADDRESS }) });
+  for (const [index, name] of ['net1', 'eth1'].entries()) {
+    write(roceAddress(index, { entry: 2, name, address: `10.9.${index}.2` }));
+    assert.equal(settled(node), undefined);
+  }
+});
+
+test('an address counts once its interface is up, which can be after its GID has appeared', (t) => {
+  const { node, write, interfaces } = startHost(t, {});
+  write(roce(2));
+  assert.equal(settled(node), undefined);
+  interfaces['eth2'] = ['10.0.2.1'];
+  assert.deepEqual(settled(node)?.names, ['mlx5_2']);
+});
+
 test('a link that is down at every start has one ID until the host reboots', (t) => {
   const { root, write, startNode } = startHost(t, roce(0));
   const ids = ['first', 'first', 'second'].map((boot) => {
@@ -124,7 +142,7 @@ test('InfiniBand counts without an address, and again when IPoIB gets one', (t) 
 test('the GID table of a device without a use is read whole only when its first entries change', (t) => {
   const { node, write } = startHost(t, roce(0, { gid: NO_ADDRESS }));
   const port = 'sys/class/infiniband/mlx5_0/ports/1';
-  write({ [`${port}/gids/200`]: '0000:0000:0000:0000:0000:ffff:0a00:0001', [`${port}/gid_attrs/types/200`]: 'RoCE v2' });
+  write(roceAddress(0, { entry: 200, name: 'eth0', address: '10.0.0.1' }));
   assert.equal(settled(node), undefined);
   write({ [`${port}/gids/0`]: 'fe80:0000:0000:0000:0000:0000:0000:0001' });
   assert.deepEqual(settled(node)?.names, ['mlx5_0']);

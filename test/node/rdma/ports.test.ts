@@ -6,7 +6,7 @@ import { withDevices } from '../../../node/rdma/device-names.ts';
 import { readFrames } from '../../../node/rdma/frames.ts';
 import { listNics } from '../../../node/rdma/nics.ts';
 import { type AddressesOf, readDevices } from '../../../node/rdma/ports.ts';
-import { deviceFiles, type Files, infiniBandPort, ipoibInterface, writeTree } from './sysfs-tree.ts';
+import { deviceFiles, type Files, infiniBandPort, ipoibInterface, nicFiles, roceAddress, writeTree } from './sysfs-tree.ts';
 
 function rocePort(index: number, state: string): Files {
   const at = `sys/class/infiniband/mlx5_${index}/ports/1`;
@@ -33,11 +33,24 @@ function addressesIn(root: string, addressesOf?: AddressesOf): readonly string[]
 test('RoCE ports have the addresses in their GID tables, if they are active and the process may use them', (t) => {
   const ports = { ...rocePort(0, '4: ACTIVE'), ...rocePort(1, '1: DOWN'), ...rocePort(2, '4: ACTIVE') };
   const root = writeTree(t, { ...ports, ...deviceFiles(0), ...deviceFiles(1) });
-  assert.deepEqual(addressesIn(root), ['mlx5_0/1 eth0 10.1.0.240']);
+  assert.deepEqual(addressesIn(root, (name) => [`10.1.0.24${name.at(-1)}`]), ['mlx5_0/1 eth0 10.1.0.240']);
   assert.deepEqual(addressesIn(path.join(root, 'nothing')), []);
 });
 
-const ADDRESSES: Readonly<Record<string, readonly string[]>> = { 'ib0.8001': ['10.8.0.7'], ib1: ['10.9.0.7'], eth0: ['10.0.0.7'] };
+test('only the addresses and interfaces of this network namespace count, also with IPv6', (t) => {
+  const [own, foreign] = ['fd00:0000:0000:0000:0000:0000:0000:0007', 'fd00:0000:0000:0000:0000:0000:0000:0009'];
+  const root = writeTree(t, {
+    ...nicFiles([{ gbps: 400, address: own }]),
+    ...roceAddress(0, { entry: 2, name: 'net1', address: 'fe80:0000:0000:0000:0000:0000:0000:0009' }),
+    ...roceAddress(0, { entry: 3, name: 'net1', address: '10.9.0.2' }),
+    ...roceAddress(0, { entry: 4, name: 'eth0', address: foreign }),
+  });
+  const ofHost: AddressesOf = (name) => (name === 'eth0' ? ['fd00::7'] : []);
+  assert.deepEqual(addressesIn(root, ofHost), [`mlx5_0/1 eth0 ${own}`]);
+  assert.deepEqual(readDevices(root, ofHost)[0]?.interfaces, ['eth0']);
+});
+
+const ADDRESSES: Readonly<Record<string, readonly string[]>> = { 'ib0.8001': ['10.8.0.7'], ib1: ['fe80::7', '10.9.0.7'], eth0: ['10.0.0.7'] };
 const addressesOf = (name: string): readonly string[] => ADDRESSES[name] ?? [];
 
 test('InfiniBand ports have the addresses of their own IPoIB interfaces, including those of partitions', (t) => {

@@ -58,8 +58,13 @@ export function nicFiles(nics: readonly SampleNic[]): Files {
   return Object.fromEntries(nics.flatMap((nic, index) => Object.entries(filesOfNic(nic, index))));
 }
 
-export function sampleDevices(t: TestContext, nics: readonly SampleNic[], more: Files = {}): readonly Device[] {
-  const addressesOf = (name: string): readonly string[] => [nics[Number(name.slice('ib'.length))]?.address ?? []].flat();
+/** `others` are the host's addresses on interfaces that `more` adds. */
+export function sampleDevices(
+  t: TestContext,
+  nics: readonly SampleNic[],
+  { more = {}, others = {} }: { readonly more?: Files; readonly others?: Readonly<Record<string, string>> } = {},
+): readonly Device[] {
+  const addressesOf = (name: string): readonly string[] => [others[name] ?? nics[Number(name.replace(/^(ib|eth)/, ''))]?.address ?? []].flat();
   return readDevices(writeTree(t, { ...nicFiles(nics), ...more }), addressesOf);
 }
 
