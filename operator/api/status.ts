@@ -86,6 +86,9 @@ const RdmaReturn = Type.Object({
   podUid: Type.Optional(Type.String({ maxLength: 64, description: 'The pod that is to be restarted.' })),
   due: Appearances('Device plugin resources, or the ID of the devices that the node reports, for which the pod is to be restarted.'),
   spent: Appearances('Those that cause no further restart until they appear again.'),
+  absentSince: Type.Optional(
+    Type.String({ maxLength: 40, format: 'date-time', description: 'Since when the Node has not advertised a spent resource.' }),
+  ),
 });
 
 const SetAssignment = Type.Object({

@@ -87,6 +87,7 @@ function needOf(observed: ObservedMember, devices: readonly string[], { resource
   const isLate = snapshot.nowMs - (pod?.unschedulableSinceMs ?? snapshot.nowMs) >= DEVICE_TIMEOUT_MS;
   const unavailable = mayOmit && isLate && pod !== undefined ? unavailableDevices(devices, { pod, node }) : [];
   const input: ReturnInput = {
+    nowMs: snapshot.nowMs,
     asked: devices,
     timedOut: unavailable.filter((device) => pod?.devices?.includes(device) === true),
     isPrivileged: spec.pools.find(({ name }) => name === member.pool)?.drives.devices !== undefined,

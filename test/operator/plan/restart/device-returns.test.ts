@@ -51,7 +51,7 @@ for (const crashes of [false, true]) {
     fleet.run(LONG);
     assert.deepEqual([fleet.restarts, heldBy(machine)], [[0, 0, 2, 0], []], 'one restart, and the replacement of the unschedulable pod');
     Object.assign(machine, { advertised: [], heldByJobs: [] });
-    fleet.run(10);
+    fleet.run(LONG);
     machine.advertised = [A];
     fleet.run(LONG);
     assert.deepEqual([machine.restarts, heldBy(machine)], [3, [A]]);
@@ -68,6 +68,41 @@ for (const crashes of [false, true]) {
     }
   });
 }
+
+/** A pod that has restarted for its device in vain, because jobs hold it. */
+function startOutbid(): { readonly fleet: PodFleet; readonly machine: Machine } {
+  const fleet = startFleet([A]);
+  const machine = fleet.machine(2);
+  reboot(fleet, [machine]);
+  Object.assign(machine, { advertised: [A], heldByJobs: [A] });
+  fleet.run(LONG);
+  machine.restarts = 0;
+  fleet.down.seconds = 0;
+  return { fleet, machine };
+}
+
+test('restarts of the device plugin do not repeat a restart that was in vain', () => {
+  const { fleet, machine } = startOutbid();
+  for (const seconds of [10, 240, 240]) {
+    machine.advertised = [];
+    fleet.run(seconds);
+    machine.advertised = [A];
+    fleet.run(LONG);
+  }
+  assert.deepEqual([machine.restarts, fleet.down.seconds], [0, 0]);
+});
+
+test('a reboot ends the jobs, so the pod restarts for the device however soon it is back', () => {
+  const { fleet, machine } = startOutbid();
+  Object.assign(machine, { advertised: [], heldByJobs: [], refuse: () => 'ContainerCreating' });
+  delete machine.pod?.status;
+  fleet.run(10);
+  machine.refuse = () => undefined;
+  fleet.run(30);
+  machine.advertised = [A];
+  fleet.run(LONG);
+  assert.deepEqual([machine.restarts, heldBy(machine)], [1, [A]]);
+});
 
 test('a webhook that removes the device causes no loop', () => {
   const fleet = startFleet([A]);
