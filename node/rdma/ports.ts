@@ -41,13 +41,13 @@ const IPOIB_TYPE = '32';
 /** More than the entries that the kernel reserves for default GIDs. */
 const UNUSED_GIDS = 4;
 
-export function readDevices(root = '/', addressesOf: AddressesOf = hostAddresses): readonly Device[] {
+export function readDevices(root = '/', addressesOf: AddressesOf = readHostAddresses()): readonly Device[] {
   const sysfs = sysfsAt(root);
   const open = openDevices(sysfs);
   return sysfs.list(DEVICES).map((name) => ({ ...readDevice(sysfs, name, addressesOf), isOpen: open.includes(name) }));
 }
 
-export function readDevice(sysfs: Sysfs, name: string, addressesOf: AddressesOf = hostAddresses): Omit<Device, 'isOpen'> {
+export function readDevice(sysfs: Sysfs, name: string, addressesOf: AddressesOf = readHostAddresses()): Omit<Device, 'isOpen'> {
   const folders = sysfs.list(DEVICES, name, 'ports').map((number) => `${DEVICES}/${name}/ports/${number}`);
   return {
     name,
@@ -60,7 +60,7 @@ export function readDevice(sysfs: Sysfs, name: string, addressesOf: AddressesOf 
  * Changes when a port gains an address, and takes only a few reads. The kernel puts a new GID into the first unused entry of the table,
  * apart from those that it reserves, so the mark ends after a few unused ones.
  */
-export function addressMarkOf(sysfs: Sysfs, folder: string, addressesOf: AddressesOf = hostAddresses): readonly string[] {
+export function addressMarkOf(sysfs: Sysfs, folder: string, addressesOf: AddressesOf = readHostAddresses()): readonly string[] {
   const gids: string[] = [];
   let unused = 0;
   while (unused < UNUSED_GIDS) {
@@ -161,7 +161,10 @@ function addressIn(gid: string): string | undefined {
 }
 
 /** Only interfaces that are up have addresses here, also under labels such as `eth0:1`. The call fails in sandboxes that block netlink. */
-function hostAddresses(name: string): readonly string[] {
-  const own = Object.entries(readOr({}, networkInterfaces)).filter(([label]) => label === name || label.startsWith(`${name}:`));
-  return own.flatMap(([, addresses = []]) => addresses.map(({ address }) => address));
+function readHostAddresses(): AddressesOf {
+  const all = Object.entries(readOr({}, networkInterfaces));
+  return (name) => {
+    const own = all.filter(([label]) => label === name || label.startsWith(`${name}:`));
+    return own.flatMap(([, addresses = []]) => addresses.map(({ address }) => address));
+  };
 }

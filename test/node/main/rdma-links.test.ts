@@ -23,13 +23,12 @@ function links(devices: readonly Device[], network: Network = {}, others: Partia
 }
 
 function withVlan(t: TestContext): readonly Device[] {
-  const more = roceAddress(1, { entry: 2, name: 'eth1.100', address: '10.3.0.7' });
-  return sampleDevices(t, RAILS, { more, others: { 'eth1.100': '10.3.0.7' } });
+  return sampleDevices(t, RAILS.with(1, { gbps: 400, address: '10.2.0.7', vlanAddress: '10.3.0.7' }));
 }
 
 test("a job's address on a rail is no link, even if its interface has the name of one of the host", (t) => {
   for (const name of ['net1', 'eth0']) {
-    const devices = sampleDevices(t, [MANAGEMENT, { gbps: 400 }], { more: roceAddress(1, { entry: 4, name, address: '10.9.0.2' }) });
+    const devices = sampleDevices(t, [MANAGEMENT, { gbps: 400 }], roceAddress(1, { entry: 4, name, address: '10.9.0.2' }));
     assert.deepEqual(links(devices).links?.addresses, ['10.0.0.7']);
   }
 });

@@ -51,24 +51,23 @@ export function ipoibInterface(name: string, port: number): Files {
   };
 }
 
-/** The device mlx5_INDEX with one active port, whose interface is ethINDEX or ibINDEX. */
-export type SampleNic = { readonly gbps: number; readonly address?: string; readonly isInfiniBand?: boolean };
+/** The device mlx5_INDEX with one active port, whose interface is ethINDEX or ibINDEX. Its VLAN is ethINDEX.100. */
+export type SampleNic = { readonly gbps: number; readonly address?: string; readonly vlanAddress?: string; readonly isInfiniBand?: boolean };
 
 export function nicFiles(nics: readonly SampleNic[]): Files {
   return Object.fromEntries(nics.flatMap((nic, index) => Object.entries(filesOfNic(nic, index))));
 }
 
-/** `others` are the host's addresses on interfaces that `more` adds. */
-export function sampleDevices(
-  t: TestContext,
-  nics: readonly SampleNic[],
-  { more = {}, others = {} }: { readonly more?: Files; readonly others?: Readonly<Record<string, string>> } = {},
-): readonly Device[] {
-  const addressesOf = (name: string): readonly string[] => [others[name] ?? nics[Number(name.replace(/^(ib|eth)/, ''))]?.address ?? []].flat();
+/** The host has the addresses of `nics`, and none that `more` adds. */
+export function sampleDevices(t: TestContext, nics: readonly SampleNic[], more: Files = {}): readonly Device[] {
+  const addressesOf = (name: string): readonly string[] => {
+    const [, index, vlan] = /^(?:ib|eth)(\d+)(\.100)?$/.exec(name) ?? [];
+    return [nics[Number(index)]?.[vlan === undefined ? 'address' : 'vlanAddress'] ?? []].flat();
+  };
   return readDevices(writeTree(t, { ...nicFiles(nics), ...more }), addressesOf);
 }
 
-function filesOfNic({ gbps, address, isInfiniBand = false }: SampleNic, index: number): Files {
+function filesOfNic({ gbps, address, vlanAddress, isInfiniBand = false }: SampleNic, index: number): Files {
   const at = `sys/class/infiniband/mlx5_${index}/ports/1`;
   const guid = `a088:c203:004a:${String(index).padStart(4, '0')}`;
   const port = {
@@ -80,7 +79,8 @@ function filesOfNic({ gbps, address, isInfiniBand = false }: SampleNic, index: n
   };
   if (address === undefined) return port;
   if (isInfiniBand) return { ...port, [`sys/class/net/ib${index}/type`]: '32\n', [`sys/class/net/ib${index}/address`]: `${guid}\n` };
-  return { ...port, ...roceAddress(index, { entry: 1, name: `eth${index}`, address }) };
+  const vlan = vlanAddress === undefined ? {} : roceAddress(index, { entry: 2, name: `eth${index}.100`, address: vlanAddress });
+  return { ...port, ...roceAddress(index, { entry: 1, name: `eth${index}`, address }), ...vlan };
 }
 
 /** An entry in the GID table of mlx5_INDEX. An IPv6 address must be written in full. */
