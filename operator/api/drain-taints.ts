@@ -41,5 +41,9 @@ export function tolerationValidations(): Json[] {
     'has(self.status) || has(self.spec.adopt)',
     'has(oldSelf.spec.pod.tolerations) && oldSelf.spec.pod.tolerations.exists(old, old == t)',
   ];
-  return exceptions.map((isKept) => ({ rule: unless(isKept), message: `expected ${EXPECTED_TOLERATIONS}`, fieldPath: '.spec.pod.tolerations' }));
+  return exceptions.map((isKept) => ({
+    rule: unless(isKept),
+    message: `expected ${EXPECTED_TOLERATIONS}`,
+    fieldPath: '.spec.pod.tolerations',
+  }));
 }

@@ -49,7 +49,10 @@ export const PodSettings = Type.Object(
   {
     resources: Type.Optional(Resources('Resource requests and limits. Default requests: 1 CPU, and the memory that `io.memory` requires.')),
     tolerations: Type.Optional(
-      Type.Array(Toleration, { maxItems: 32, description: 'Tolerations in addition to the built-in ones for the taints of GPU nodes. They must not cover the taints of a drain.' }),
+      Type.Array(Toleration, {
+        maxItems: 32,
+        description: 'Tolerations in addition to the built-in ones for the taints of GPU nodes. They must not cover the taints of a drain.',
+      }),
     ),
     priorityClassName: Type.Optional(
       Type.String({

@@ -133,5 +133,7 @@ export function howToAcknowledge(platforms: readonly Platform[]): string {
 export function whyPlatformIsRefused(node: PlatformNode, spec: ClusterSpec): string | undefined {
   const platforms = unacknowledgedPlatforms(node, spec);
   // The field comes first, because the message of a pool is short.
-  return platforms.length === 0 ? undefined : `can be erased by its platform (${howToAcknowledge(platforms)}): ${describeHazards(platforms)}`;
+  return platforms.length === 0
+    ? undefined
+    : `can be erased by its platform (${howToAcknowledge(platforms)}): ${describeHazards(platforms)}`;
 }

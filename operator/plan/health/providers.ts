@@ -36,7 +36,8 @@ const REGISTERED_MACHINE = /^custom-[0-9a-f]{12}$/;
 
 export function isProviderManaged({ providerId = '', machineName }: Pick<Candidate, 'providerId' | 'machineName'>): boolean {
   const [scheme = ''] = providerId.toLowerCase().split(':');
-  const isBareMetal = scheme.includes('metal') || BARE_METAL.includes(scheme) || BARE_METAL_PREFIXES.some((prefix) => providerId.startsWith(prefix));
+  const isBareMetal =
+    scheme.includes('metal') || BARE_METAL.includes(scheme) || BARE_METAL_PREFIXES.some((prefix) => providerId.startsWith(prefix));
   if (isBareMetal || LOCAL.includes(scheme)) return false;
   return !UNMANAGED.includes(scheme) || (machineName !== undefined && !REGISTERED_MACHINE.test(machineName));
 }

@@ -33,7 +33,10 @@ function addressesIn(root: string, addressesOf?: AddressesOf): readonly string[]
 test('RoCE ports have the addresses in their GID tables, if they are active and the process may use them', (t) => {
   const ports = { ...rocePort(0, '4: ACTIVE'), ...rocePort(1, '1: DOWN'), ...rocePort(2, '4: ACTIVE') };
   const root = writeTree(t, { ...ports, ...deviceFiles(0), ...deviceFiles(1) });
-  assert.deepEqual(addressesIn(root, (name) => [`10.1.0.24${name.at(-1)}`]), ['mlx5_0/1 eth0 10.1.0.240']);
+  assert.deepEqual(
+    addressesIn(root, (name) => [`10.1.0.24${name.at(-1)}`]),
+    ['mlx5_0/1 eth0 10.1.0.240'],
+  );
   assert.deepEqual(addressesIn(path.join(root, 'nothing')), []);
 });
 
@@ -50,7 +53,11 @@ test('only the addresses and interfaces of this network namespace count, also wi
   assert.deepEqual(readDevices(root, ofHost)[0]?.interfaces, ['eth0']);
 });
 
-const ADDRESSES: Readonly<Record<string, readonly string[]>> = { 'ib0.8001': ['10.8.0.7'], ib1: ['fe80::7', '10.9.0.7'], eth0: ['10.0.0.7'] };
+const ADDRESSES: Readonly<Record<string, readonly string[]>> = {
+  'ib0.8001': ['10.8.0.7'],
+  ib1: ['fe80::7', '10.9.0.7'],
+  eth0: ['10.0.0.7'],
+};
 const addressesOf = (name: string): readonly string[] => ADDRESSES[name] ?? [];
 
 test('InfiniBand ports have the addresses of their own IPoIB interfaces, including those of partitions', (t) => {

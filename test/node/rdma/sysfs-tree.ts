@@ -52,7 +52,12 @@ export function ipoibInterface(name: string, port: number): Files {
 }
 
 /** The device mlx5_INDEX with one active port, whose interface is ethINDEX or ibINDEX. Its VLAN is ethINDEX.100. */
-export type SampleNic = { readonly gbps: number; readonly address?: string; readonly vlanAddress?: string; readonly isInfiniBand?: boolean };
+export type SampleNic = {
+  readonly gbps: number;
+  readonly address?: string;
+  readonly vlanAddress?: string;
+  readonly isInfiniBand?: boolean;
+};
 
 export function nicFiles(nics: readonly SampleNic[]): Files {
   return Object.fromEntries(nics.flatMap((nic, index) => Object.entries(filesOfNic(nic, index))));

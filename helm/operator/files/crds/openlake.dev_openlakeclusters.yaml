@@ -1456,7 +1456,7 @@ spec:
                             type: integer
                             minimum: 0
                       maxItems: 32
-                      description: Tolerations in addition to the built-in ones for the taints of GPU nodes.
+                      description: Tolerations in addition to the built-in ones for the taints of GPU nodes. They must not cover the taints of a drain.
                     priorityClassName:
                       type: string
                       maxLength: 253
@@ -1619,9 +1619,10 @@ spec:
                           - AKS
                           - Karpenter
                           - CoreWeave
+                          - Other
                           - Spot
-                      maxItems: 7
-                      description: "Platforms that can remove nodes regardless of the budgets, and for which you have taken precautions or accept the risk: `GKE`, `EKS`, `EKSAutoMode`, `AKS`, `Karpenter`, `CoreWeave`, `Spot`. Affects only the condition `DrainProtected`."
+                      maxItems: 8
+                      description: "Platforms that can remove nodes regardless of the budgets, and for which you have taken precautions or accept the risk: `GKE`, `EKS`, `EKSAutoMode`, `AKS`, `Karpenter`, `CoreWeave`, `Other` (any other cloud, and Cluster API), `Spot`. Nodes of a platform that is not listed get no new members, and a cluster that has members there is `Stalled`."
                     guardPod:
                       type: object
                       properties:
@@ -2524,6 +2525,11 @@ spec:
                           maxLength: 255
                         maxItems: 64
                         description: Those that cause no further restart until they appear again.
+                      absentSince:
+                        type: string
+                        maxLength: 40
+                        format: date-time
+                        description: Since when the Node has not advertised a spent resource.
                     required:
                       - nodeName
                   maxItems: 256
@@ -2663,3 +2669,9 @@ spec:
             - rule: (!has(self.spec.replacement) || !has(self.spec.replacement.automatic) || self.spec.pools.exists(p, p.drives.adoptBlank && (!has(p.nodes.names) || has(self.spec.replacement.automatic.spareSelector)))) || !(!has(oldSelf.spec.replacement) || !has(oldSelf.spec.replacement.automatic) || oldSelf.spec.pools.exists(p, p.drives.adoptBlank && (!has(p.nodes.names) || has(oldSelf.spec.replacement.automatic.spareSelector))))
               message: "expected a pool whose nodes can be replaced automatically: with drives.adoptBlank, and with a spareSelector if it has nodes.names"
               fieldPath: .spec.replacement.automatic
+            - rule: "!self.spec.disruption.guard || !has(self.spec.pod.tolerations) || self.spec.pod.tolerations.all(t, !((!has(t.effect) || t.effect == 'NoSchedule') && (has(t.operator) && t.operator == 'Exists' ? (has(t.key) ? t.key : '') in ['', 'node.kubernetes.io/unschedulable', 'karpenter.sh/disrupted', 'karpenter.sh/disruption'] : (has(t.key) ? t.key : '') == 'node.kubernetes.io/unschedulable' && (has(t.value) ? t.value : '') == '' || (has(t.key) ? t.key : '') == 'karpenter.sh/disrupted' && (has(t.value) ? t.value : '') == '' || (has(t.key) ? t.key : '') == 'karpenter.sh/disruption' && (has(t.value) ? t.value : '') == 'disrupting')) || has(self.status) || has(self.spec.adopt))"
+              message: "expected no toleration that covers all keys, or one of node.kubernetes.io/unschedulable, karpenter.sh/disrupted, karpenter.sh/disruption, with the effect NoSchedule, because drains would then pass the drain guards: tolerate only the taints that the nodes always have, by their keys"
+              fieldPath: .spec.pod.tolerations
+            - rule: "!self.spec.disruption.guard || !has(self.spec.pod.tolerations) || self.spec.pod.tolerations.all(t, !((!has(t.effect) || t.effect == 'NoSchedule') && (has(t.operator) && t.operator == 'Exists' ? (has(t.key) ? t.key : '') in ['', 'node.kubernetes.io/unschedulable', 'karpenter.sh/disrupted', 'karpenter.sh/disruption'] : (has(t.key) ? t.key : '') == 'node.kubernetes.io/unschedulable' && (has(t.value) ? t.value : '') == '' || (has(t.key) ? t.key : '') == 'karpenter.sh/disrupted' && (has(t.value) ? t.value : '') == '' || (has(t.key) ? t.key : '') == 'karpenter.sh/disruption' && (has(t.value) ? t.value : '') == 'disrupting')) || has(oldSelf.spec.pod.tolerations) && oldSelf.spec.pod.tolerations.exists(old, old == t))"
+              message: "expected no toleration that covers all keys, or one of node.kubernetes.io/unschedulable, karpenter.sh/disrupted, karpenter.sh/disruption, with the effect NoSchedule, because drains would then pass the drain guards: tolerate only the taints that the nodes always have, by their keys"
+              fieldPath: .spec.pod.tolerations

@@ -84,8 +84,8 @@ test('an added pool waits for the acknowledgement, also in a cluster that was ad
   );
   fleet.setPools({}, { name: 'p1' });
   fleet.run();
-  assert.deepEqual([fleet.states, condition(fleet.status, 'Stalled')], ['p0 Active, p1 Pending', 'True NodesNotEligible']);
-  assert.match(message(fleet.status, 'Stalled'), /add GKE to spec.disruption.acknowledgedPlatforms.*maintenance exclusion/);
+  assert.deepEqual([fleet.states, condition(fleet.status, 'NodesEligible')], ['p0 Active, p1 Pending', 'False NodesNotEligible']);
+  assert.match(message(fleet.status, 'NodesEligible'), /add GKE to spec.disruption.acknowledgedPlatforms.*maintenance exclusion/);
   fleet.snapshot = acknowledge(fleet.snapshot, 'GKE');
   fleet.run();
   assert.equal(fleet.status.members?.length, 8);
@@ -123,7 +123,10 @@ test('a rollout restarts every pod while the cluster is Stalled for its platform
   for (const machine of fleet.machines) machine.labels = GKE.labels;
   fleet.edit({ io: { memory: '16Gi' } });
   fleet.run(30);
-  assert.deepEqual([condition(fleet.status, 'Reconciling'), condition(fleet.status, 'Stalled')], ['True RollingRestart', 'True BudgetNotEnforced']);
+  assert.deepEqual(
+    [condition(fleet.status, 'Reconciling'), condition(fleet.status, 'Stalled')],
+    ['True RollingRestart', 'True BudgetNotEnforced'],
+  );
   fleet.run(400);
   assert.deepEqual([fleet.restarts, fleet.down.most, condition(fleet.status, 'Stalled')], [[1, 1, 1, 1], 1, 'True BudgetNotEnforced']);
 });
