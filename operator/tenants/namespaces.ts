@@ -127,7 +127,7 @@ async function followBinding({ namespace, name, last }: Grant, { client, onError
     return name === undefined ? undefined : await identifyBinding(name, last, { namespace, client });
   } catch (error) {
     if (!isForbidden(error)) onError(`namespace ${namespace}`, error);
-    return last?.name === name ? last : undefined;
+    return last;
   }
 }
 

@@ -32,13 +32,20 @@ export async function reviewSecrets({ namespace, client }: Lookup): Promise<Secr
   return { isAllowed: allowed, bindingName: /^RBAC: allowed by RoleBinding "([^"/]+)\//.exec(reason)?.[1] };
 }
 
-/** The binding `name`, which has just given the permission. Throws if it cannot be read. */
+/** The binding `name`, which has just given the permission, unless `last` still does. Throws if they cannot be read. */
 export async function identifyBinding(name: string, last: KnownBinding | undefined, lookup: Lookup): Promise<KnownBinding | undefined> {
+  // The authorizer names any one of the bindings that allow a request.
+  if (last !== undefined && last.name !== name && (await stillApplies(last, lookup))) return last;
   const binding = await readBinding(name, lookup);
   if (binding === undefined) return undefined;
   if (hashOfBinding(binding) === last?.hash) return last;
   // The authorizer's cache may lag behind an edit that revokes the permission, which must not be recorded as the state that gave it.
   return appliesTo(binding, await reviewSelf(lookup.client)) ? { name, hash: hashOfBinding(binding) } : undefined;
+}
+
+async function stillApplies({ name, hash }: KnownBinding, lookup: Lookup): Promise<boolean> {
+  const binding = await readBinding(name, lookup);
+  return binding !== undefined && hashOfBinding(binding) === hash && appliesTo(binding, await reviewSelf(lookup.client));
 }
 
 /** The operator's user name if the binding is unchanged, but is for another account. Otherwise false, also if it may not be read. */

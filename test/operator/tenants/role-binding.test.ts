@@ -17,6 +17,10 @@ const bindingFor = (name: string, metadata: object = {}) => ({
 class Team {
   account = 'old';
   binding: ReturnType<typeof bindingFor> | undefined = bindingFor('old');
+  /** Another binding, of the name `second`. */
+  second: ReturnType<typeof bindingFor> | undefined;
+  /** How often the record has been written. */
+  writes = 0;
   /** The answer of the authorizer, if it does not follow from the binding. */
   review: { readonly allowed: boolean; readonly reason?: string } | undefined;
   /** The status with which reads of the binding fail. */
@@ -59,11 +63,13 @@ class Team {
     if (path.endsWith('/selfsubjectreviews')) return { status: { userInfo: { username: `system:serviceaccount:home:${this.account}` } } };
     if (path.endsWith('/openlakeclusters/lake')) {
       this.#annotations = (body as { readonly metadata: { readonly annotations: object } }).metadata.annotations;
+      this.writes += 1;
       return {};
     }
-    const status = this.failure ?? (this.binding === undefined ? 404 : undefined);
+    const binding = path.endsWith('/second') ? this.second : this.binding;
+    const status = this.failure ?? (binding === undefined ? 404 : undefined);
     if (status !== undefined) throw new ApiError({ status, reason: '', message: '', action: path });
-    return this.binding;
+    return binding;
   }
 }
 
@@ -71,6 +77,8 @@ const BY_BINDING = {
   allowed: true,
   reason: 'RBAC: allowed by RoleBinding "tenant/team" of ClusterRole "tenant" to ServiceAccount "old/home"',
 };
+
+const BY_SECOND = { ...BY_BINDING, reason: BY_BINDING.reason.replace('tenant/', 'second/') };
 
 async function enabledTeam(): Promise<Team> {
   const team = new Team();
@@ -148,3 +156,28 @@ test('failed reads before and after a rename lock nobody out', async () => {
   team.failure = undefined;
   assert.equal(await team.settle(), 'RoleBindingOutdated');
 });
+
+test('of two bindings the recorded one stays, whichever the authorizer names, and decides a rename', async () => {
+  const team = await enabledTeam();
+  team.second = bindingFor('old', { uid: 'second' });
+  for (const change of [{ review: BY_SECOND }, { review: BY_BINDING }, { review: BY_SECOND, failure: 500 }, { failure: undefined }]) {
+    Object.assign(team, change);
+    assert.deepEqual([await team.settle(1), team.writes], ['enabled', 1]);
+  }
+  Object.assign(team, { second: undefined, review: undefined });
+  team.restartAs('new');
+  assert.equal(await team.settle(), 'RoleBindingOutdated');
+});
+
+for (const [what, binding] of [
+  ['is deleted', undefined],
+  ['names another account', bindingFor('other')],
+] as const)
+  test(`the second binding is recorded once the first ${what}`, async () => {
+    const team = await enabledTeam();
+    Object.assign(team, { binding, second: bindingFor('old', { uid: 'second' }), review: BY_SECOND });
+    assert.equal(await team.settle(), 'enabled');
+    team.review = undefined;
+    team.restartAs('new');
+    assert.equal(await team.settle(), 'RoleBindingOutdated');
+  });
