@@ -205,6 +205,9 @@ spec:
                             nullable: true
                             maxLength: 1024
                             description: Matches objects whose keys have this prefix.
+                          allKeys:
+                            type: boolean
+                            description: If `true`, matches all keys. A rule with `expiration.days` or `expiration.date` needs this or another filter.
                           tags:
                             nullable: true
                             type: object
@@ -357,7 +360,10 @@ spec:
                       type: string
                       nullable: true
                       maxLength: 512
-                      description: Folder in that bucket. Defaults to the whole bucket.
+                      description: Folder in that bucket.
+                    allKeys:
+                      type: boolean
+                      description: If `true`, links the whole bucket. A new link needs this or `prefix`.
                     mode:
                       type: string
                       enum:
@@ -435,7 +441,10 @@ spec:
                             type: string
                             nullable: true
                             maxLength: 512
-                            description: Prefix of the keys, relative to the link's. Defaults to all keys.
+                            description: Prefix of the keys, relative to the link's.
+                          allKeys:
+                            type: boolean
+                            description: If `true`, the rule is for all keys of the link. A new rule needs this or `prefix`.
                           days:
                             type: integer
                             minimum: 1
@@ -455,17 +464,18 @@ spec:
                 omittedSettings:
                   type: string
                   enum:
+                    - Revert
                     - Remove
                     - Warn
                     - Keep
-                  description: "`Remove` deletes each setting that this spec omits. `Warn`, the default, leaves it, and reports one that the resource had applied. `Keep` leaves it without a report."
+                  description: What becomes of a setting that this spec omits. `Revert`, the default, removes it if the resource had applied it. `Remove` removes any. `Warn` reports what `Revert` would remove. `Keep` leaves it without a report.
                 deletionPolicy:
                   type: string
                   enum:
                     - Retain
                     - Delete
                   default: Retain
-                  description: "`Retain` keeps the bucket when the resource is deleted. `Delete` waits until the bucket is empty and deletes it."
+                  description: "`Retain` keeps the bucket when the resource is deleted. `Delete` waits until the bucket is empty and deletes it. Both end the resource's lifecycle rules and public access."
                 prefix:
                   type: string
                   maxLength: 1024
@@ -652,12 +662,18 @@ spec:
                     maxLength: 256
                   maxItems: 100
                   description: ARNs of the OpenLakeUsers that `policy` names and that do not exist yet.
+                deniedUsers:
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 256
+                  description: ARNs of the OpenLakeUsers that a `Deny` of `policy` names and that have existed, which rules out a misspelling.
                 settings:
                   type: object
                   additionalProperties:
                     type: string
                     maxLength: 64
-                  description: Hash of the desired and the stored value of each setting, used to detect drift.
+                  description: Hash of the desired and the stored value of each setting, used to detect drift and to revert the setting.
               default:
                 observedGeneration: -1
           x-kubernetes-validations:

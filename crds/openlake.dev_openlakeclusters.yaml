@@ -1130,7 +1130,10 @@ spec:
                               type: string
                               nullable: true
                               maxLength: 1024
-                              description: Folder that a link must be in. Defaults to the whole bucket.
+                              description: Folder that a link must be in.
+                            allKeys:
+                              type: boolean
+                              description: If `true`, allows links to any part of the bucket. A new rule needs this or `prefix`.
                             modes:
                               type: array
                               items:
@@ -1142,7 +1145,7 @@ spec:
                               nullable: true
                               minItems: 1
                               maxItems: 3
-                              description: Allowed modes of a link. Defaults to all three. Without `WriteBack`, a link deletes only the remote objects that it uploaded.
+                              description: Allowed modes of a link. Defaults to all three, but removing the field from a rule allows no further mode. Without `WriteBack`, a link deletes only the remote objects that it uploaded.
                           x-kubernetes-preserve-unknown-fields: true
                           required:
                             - namespace

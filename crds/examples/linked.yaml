@@ -46,7 +46,6 @@ metadata:
 spec:
   clusterRef:
     name: linked
-  omittedSettings: Remove
   remote:
     name: origin
     bucket: corp

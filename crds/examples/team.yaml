@@ -8,7 +8,6 @@ metadata:
 spec:
   clusterRef:
     name: minimal
-  omittedSettings: Remove
   versioning: Enabled
   quota:
     maxBytes: 2Ti

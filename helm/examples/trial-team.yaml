@@ -17,7 +17,6 @@ kind: OpenLakeBucket
 metadata: { name: checkpoints, namespace: vision }
 spec:
   clusterRef: { name: trial, namespace: openlake }
-  omittedSettings: Remove
 ---
 # The operator writes its keys to the Secret of the same name.
 apiVersion: openlake.dev/v1alpha2

@@ -2,6 +2,7 @@
 
 import { Type } from 'typebox';
 import { EVICTIONS, GUARDS, LINK_MODES, MAX_EXPIRATION_DAYS, PROOFS } from '../../node/text/link-options.ts';
+import { AllKeys } from './all-keys.ts';
 import { GROUP } from './cluster.ts';
 import { Strings } from './pod.ts';
 import { SIZE_PATTERN } from './quantity.ts';
@@ -46,6 +47,7 @@ const LifecycleRule = Type.Object(
         prefix: Type.Optional(
           Type.String({ ...refusesNull, maxLength: 1024, description: 'Matches objects whose keys have this prefix.' }),
         ),
+        allKeys: AllKeys('If `true`, matches all keys. A rule with `expiration.days` or `expiration.date` needs this or another filter.'),
         tags: Type.Optional(Strings(10, 'Matches objects that have all of these tags.', refusesNull)),
         objectSizeGreaterThan: Type.Optional(
           Type.Integer({ ...refusesNull, minimum: 0, description: 'Matches objects larger than this, in bytes.' }),
@@ -119,9 +121,8 @@ const CorsRule = Type.Object(
 
 const RemoteExpiration = Type.Object(
   {
-    prefix: Type.Optional(
-      Type.String({ ...refusesNull, maxLength: 512, description: "Prefix of the keys, relative to the link's. Defaults to all keys." }),
-    ),
+    prefix: Type.Optional(Type.String({ ...refusesNull, maxLength: 512, description: "Prefix of the keys, relative to the link's." })),
+    allKeys: AllKeys('If `true`, the rule is for all keys of the link. A new rule needs this or `prefix`.'),
     days: Type.Integer({ minimum: 1, maximum: MAX_EXPIRATION_DAYS, description: 'Age in days at which the remote deletes an object.' }),
   },
   guarded,
@@ -131,9 +132,8 @@ const Link = Type.Object(
   {
     name: RemoteName("Name of an entry of the cluster's `spec.remotes`, whose `allow` must permit this link."),
     bucket: RemoteBucket('Bucket at the remote.'),
-    prefix: Type.Optional(
-      Type.String({ ...refusesNull, maxLength: 512, description: 'Folder in that bucket. Defaults to the whole bucket.' }),
-    ),
+    prefix: Type.Optional(Type.String({ ...refusesNull, maxLength: 512, description: 'Folder in that bucket.' })),
+    allKeys: AllKeys('If `true`, links the whole bucket. A new link needs this or `prefix`.'),
     mode: Type.Enum(LINK_MODES, {
       description: '`Backup` uploads writes, `ReadOnly` serves remote objects, `WriteBack` does both. Can change only to `WriteBack`.',
     }),
@@ -273,15 +273,17 @@ export const BucketSpecSchema = Type.Object(
     tags: Type.Optional(Strings(50, 'Tags of the bucket. `{}`: none.')),
     remote: Type.Optional(Link),
     omittedSettings: Type.Optional(
-      Type.Enum(['Remove', 'Warn', 'Keep'], {
+      Type.Enum(['Revert', 'Remove', 'Warn', 'Keep'], {
         description:
-          '`Remove` deletes each setting that this spec omits. `Warn`, the default, leaves it, and reports one that the resource ' +
-          'had applied. `Keep` leaves it without a report.',
+          'What becomes of a setting that this spec omits. `Revert`, the default, removes it if the resource had applied it. ' +
+          '`Remove` removes any. `Warn` reports what `Revert` would remove. `Keep` leaves it without a report.',
       }),
     ),
     deletionPolicy: Type.Enum(['Retain', 'Delete'], {
       default: 'Retain',
-      description: '`Retain` keeps the bucket when the resource is deleted. `Delete` waits until the bucket is empty and deletes it.',
+      description:
+        '`Retain` keeps the bucket when the resource is deleted. `Delete` waits until the bucket is empty and deletes it. ' +
+        "Both end the resource's lifecycle rules and public access.",
     }),
   },
   closed,
@@ -328,11 +330,16 @@ export const BucketStatusSchema = Type.Object({
       description: 'ARNs of the OpenLakeUsers that `policy` names and that do not exist yet.',
     }),
   ),
+  deniedUsers: Type.Optional(
+    Type.Array(Type.String({ maxLength: 256 }), {
+      description: 'ARNs of the OpenLakeUsers that a `Deny` of `policy` names and that have existed, which rules out a misspelling.',
+    }),
+  ),
   settings: Type.Optional(
     Type.Unsafe<Readonly<Record<string, string>>>({
       type: 'object',
       additionalProperties: { type: 'string', maxLength: 64 },
-      description: 'Hash of the desired and the stored value of each setting, used to detect drift.',
+      description: 'Hash of the desired and the stored value of each setting, used to detect drift and to revert the setting.',
     }),
   ),
 });

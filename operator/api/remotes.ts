@@ -20,6 +20,7 @@ import {
   STS_ENDPOINT,
 } from '../../node/config/remotes.ts';
 import { LINK_MODES } from '../../node/text/link-options.ts';
+import { AllKeys } from './all-keys.ts';
 import { SecretField } from './encryption.ts';
 import { guarded, refusesNull } from './unknown-fields.ts';
 
@@ -78,16 +79,16 @@ const AllowRule = Type.Object(
       description: 'Namespace whose buckets may be linked.',
     }),
     bucket: RemoteBucket('Bucket at the remote.'),
-    prefix: Type.Optional(
-      Type.String({ ...refusesNull, maxLength: 1024, description: 'Folder that a link must be in. Defaults to the whole bucket.' }),
-    ),
+    prefix: Type.Optional(Type.String({ ...refusesNull, maxLength: 1024, description: 'Folder that a link must be in.' })),
+    allKeys: AllKeys('If `true`, allows links to any part of the bucket. A new rule needs this or `prefix`.'),
     modes: Type.Optional(
       Type.Array(Type.Enum(LINK_MODES), {
         ...refusesNull,
         minItems: 1,
         maxItems: 3,
         description:
-          'Allowed modes of a link. Defaults to all three. Without `WriteBack`, a link deletes only the remote objects that it uploaded.',
+          'Allowed modes of a link. Defaults to all three, but removing the field from a rule allows no further mode. ' +
+          'Without `WriteBack`, a link deletes only the remote objects that it uploaded.',
       }),
     ),
   },

@@ -28,6 +28,7 @@ import { drainDeadline } from '../plan/members/drain-deadline.ts';
 import { forecast, localPaths } from '../plan/members/forecast.ts';
 import { previewPools } from '../plan/pools/preview.ts';
 import { describeRebalance } from '../plan/pools/states.ts';
+import { nodeRuleOf } from '../plan/secrets/allow-rules.ts';
 import { publicSettings } from '../plan/secrets/remotes.ts';
 import { type Command, DATA_OPTION, parseOptions, print, UsageError } from './command.ts';
 
@@ -155,7 +156,7 @@ export function hiddenSecrets(cluster: OpenLakeCluster): ClusterSecrets & { read
       ...(remote.credentials.secretRef && { access_key: 'HIDDEN', secret_key: HIDDEN }),
       ...(remote.proxy?.secretRef && { proxy_username: 'HIDDEN', proxy_password: HIDDEN }),
       ...(remote.caSecretRef && { ca: HIDDEN }),
-      allow: remote.allow ?? [],
+      allow: remote.allow?.map(nodeRuleOf) ?? [],
     })),
   };
 }

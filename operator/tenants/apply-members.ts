@@ -11,10 +11,13 @@ import { no } from '../plan/conditions.ts';
 import { type Converged, type Convergence, converge } from './access/converge.ts';
 import type { Step, WantedUser } from './access/state.ts';
 import { findOrphans, wantedAccess } from './access/wanted.ts';
-import { type BegunBucket, beginBucket } from './bucket/bucket.ts';
+import { ruleProblems } from './bucket/accepted-rules.ts';
+import { stopUnfilteredRules } from './bucket/apply-settings.ts';
+import { beginBucket } from './bucket/bucket.ts';
 import { type BucketPass, clientOf } from './bucket/bucket-pass.ts';
+import { abandonmentWarnings, appliedHazards, beginDeletion } from './bucket/end-settings.ts';
 import { releaseManaged } from './bucket/managed-settings.ts';
-import { removeBucket } from './bucket/remove-bucket.ts';
+import { markOf } from './bucket/marks.ts';
 import type { Connection, FoundCluster } from './find-cluster.ts';
 import { beginLimits } from './limits/rate-limits.ts';
 import { type Bucket, conditionOf, type Member, type Outcome } from './members.ts';
@@ -35,6 +38,9 @@ export type Pass = ClusterPass & FoundCluster & { readonly memory: Memory };
 /** What is left to do for a due resource that has no obstacle. It has no outcome once its deletion is complete. */
 export type Finish = (member: Member) => Promise<Outcome | undefined>;
 
+/** A bucket that is being applied or deleted. */
+type Begun = { readonly isClaimed?: boolean; readonly finish: (converged: Converged) => Promise<Outcome | undefined> };
+
 /** A pass whose cluster can be reached. */
 type Run = Pass & {
   readonly cluster: OpenLakeCluster;
@@ -42,7 +48,7 @@ type Run = Pass & {
   readonly due: readonly Member[];
   readonly dueKeys: ReadonlySet<string>;
   /** By the key of the resource. */
-  readonly begun: Map<string, Partial<BegunBucket>>;
+  readonly begun: Map<string, Begun>;
   /** They are searched for only once in a pass. */
   orphans: readonly WantedUser[] | undefined;
 };
@@ -66,7 +72,7 @@ export async function applyMembers(due: readonly Member[], pass: Pass): Promise<
     memory.sweepAtMs = nowMs() + SWEEP_MS;
   }
   if (finding !== undefined) memory.noteVerdicts(verdictsOf(pass), dueKeys);
-  if (cluster === undefined || connection === undefined) return async (member) => abandonUser(member, pass);
+  if (cluster === undefined || connection === undefined) return async (member) => abandon(member, pass);
 
   const run: Run = { ...pass, cluster, connection, due, dueKeys, begun: new Map(), orphans: undefined };
   const access = convergenceOf(run);
@@ -86,6 +92,13 @@ export async function applyMembers(due: readonly Member[], pass: Pass): Promise<
   }
 }
 
+/** For a deleted resource whose cluster was deleted too. */
+function abandon(member: Member, pass: Pass): undefined {
+  if (member.kind === 'user') return abandonUser(member, pass);
+  for (const warning of abandonmentWarnings(member)) pass.record(member.about, warning);
+  return undefined;
+}
+
 const revokesFromUser = ({ phase, kind }: Step): boolean => phase === 'revoke' && kind !== 'bucketPolicy';
 
 async function applyAll(run: Run, access: Convergence): Promise<Finish> {
@@ -103,8 +116,7 @@ async function applyAll(run: Run, access: Convergence): Promise<Finish> {
   memory.noteVerdicts(verdictsOf(run, converged), dueKeys);
   return async (member) => {
     if (member.kind === 'user') return await concludeUser(member, { ...run, ...converged, ...connection, limits });
-    if (!member.isDeleted) return await run.begun.get(member.key)?.finish?.(converged);
-    return member.spec.deletionPolicy === 'Delete' ? await removeBucket(bucketPassOf(member, run)) : undefined;
+    return await run.begun.get(member.key)?.finish(converged);
   };
 }
 
@@ -114,7 +126,9 @@ async function beginBuckets(run: Run, applied: ReadonlySet<Member>, { seen, stor
   for (const bucket of due.filter((member) => member.kind === 'bucket')) {
     try {
       if (memory.namespaces.get(bucket.namespace)?.isClosed === true) await releaseManaged(storage, bucket);
-      if (applied.has(bucket)) begun.set(bucket.key, await beginBucket(bucketPassOf(bucket, run)));
+      if (bucket.isDeleted) begun.set(bucket.key, { finish: await beginDeletion(bucketPassOf(bucket, run)) });
+      else if (applied.has(bucket)) begun.set(bucket.key, await beginBucket(bucketPassOf(bucket, run)));
+      else if (mayExpireAll(bucket)) await stopUnfilteredRules(bucketPassOf(bucket, run));
     } catch (error) {
       if (error instanceof NoAnswer) throw error;
       begun.set(bucket.key, { finish: () => Promise.reject(error) });
@@ -126,19 +140,38 @@ async function beginBuckets(run: Run, applied: ReadonlySet<Member>, { seen, stor
   }
 }
 
+/** Whether a resource that has to wait may have applied a rule that is refused now. That must not go on deleting meanwhile. */
+function mayExpireAll(bucket: Bucket): boolean {
+  return appliedHazards(bucket).includes('lifecycle') && ruleProblems(bucket).length > 0;
+}
+
 function convergenceOf(run: Run): Convergence {
   const { connection, finding, managers, memory, nowMs } = run;
+  const { namespaces, policyMarks } = memory;
+  const dueBuckets = new Map(run.due.filter((member) => member.kind === 'bucket').map((bucket) => [bucket.key, bucket]));
+  const latest = (bucket: Bucket): Bucket => dueBuckets.get(bucket.key) ?? bucket;
   const want: Convergence['want'] = async (identities) => {
-    const circumstances = { ...run, namespaces: memory.namespaces, isClaimed: (member: Member) => isClaimed(member, run) };
-    const { home, buckets, users } = wantedAccess(circumstances);
+    const { home, buckets, users } = wantedAccess({
+      ...run,
+      namespaces,
+      policyMarks,
+      latest,
+      isClaimed: (member) => isClaimed(member, run),
+    });
     run.orphans ??= await findOrphans(identities, run);
     return { home, buckets: finding === undefined ? buckets : [], users: [...users, ...run.orphans] };
   };
+  const managerOf = (name: string, namespace: string | undefined): Bucket | undefined =>
+    [...managers.values()].find((one) => one.storedName === name && one.namespace === namespace);
+  const notePolicy: Convergence['beforePolicy'] = (step, namespace) => {
+    const uid = managerOf(step.name, namespace)?.uid;
+    if (uid !== undefined && step.isOwn === true) policyMarks.getOrInsert(uid, new Set()).add(markOf('', step.document));
+  };
   const actFor: Convergence['clientOf'] = (name, namespace) => {
-    const bucket = [...managers.values()].find((one) => one.storedName === name && one.namespace === namespace);
+    const bucket = managerOf(name, namespace);
     return bucket === undefined ? connection.storage : clientOf(bucketPassOf(bucket, run));
   };
-  return { ...connection, seen: memory.seen, nowMs, want, clientOf: actFor, failures: new Map(), done: [] };
+  return { ...connection, seen: memory.seen, nowMs, want, clientOf: actFor, beforePolicy: notePolicy, failures: new Map(), done: [] };
 }
 
 function isClaimed(member: Member, { dueKeys, begun }: Run): boolean {
@@ -149,15 +182,19 @@ function isClaimed(member: Member, { dueKeys, begun }: Run): boolean {
 
 function bucketPassOf(bucket: Bucket, { cluster, connection, managers, memory, nowMs, record }: Run): BucketPass {
   const manager = managers.get(bucket.key);
+  const { uid, status } = bucket;
+  const { settingMarks } = memory;
   return {
-    bucket,
+    bucket: { ...bucket, status: { ...status, settings: { ...status.settings, ...settingMarks.get(uid) } } },
     name: bucket.storedName,
     storage: connection.storage,
     cluster,
     isHome: bucket.namespace === cluster.metadata.namespace,
     rival: manager?.uid === bucket.uid ? undefined : manager?.name,
+    rivalSpec: manager?.uid === bucket.uid || manager?.isDeleted === true ? undefined : manager?.spec,
     nowMs: nowMs(),
     tokens: memory.tokens,
+    remember: (field, mark) => settingMarks.set(uid, { ...settingMarks.get(uid), [field]: mark }),
     record: (event) => record(bucket.about, event),
   };
 }

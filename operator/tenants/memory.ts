@@ -13,6 +13,10 @@ export class Memory {
   namespaces = new Map<string, NamespaceState>();
   seen = new Observations();
   readonly tokens = new Map<string, string>();
+  /** By the UID of a bucket's resource, the marks of the policies that it has written since its last status. */
+  readonly policyMarks = new Map<string, Set<string>>();
+  /** The same for its other settings, by field. */
+  readonly settingMarks = new Map<string, Readonly<Record<string, string>>>();
   /** When the users are read again, even if no resource is due. */
   sweepAtMs = 0;
   /** Of the cluster's `spec.rateLimits` with this hash: when all entries are checked again, and the buckets that have got their limit. */
@@ -37,6 +41,12 @@ export class Memory {
       this.schedule.set(key, { atMs: nowMs + backOffMs, backOffMs });
     }
     return picked;
+  }
+
+  /** Once the status has them, or the resource is gone. */
+  forgetMarks(uid: string): void {
+    this.policyMarks.delete(uid);
+    this.settingMarks.delete(uid);
   }
 
   postpone(key: string, atMs: number): void {

@@ -53,6 +53,15 @@ function mayExcludeMore(cluster: OpenLakeCluster): boolean {
   return keys.some((key) => nearestKey(key, ['complianceLock']) === undefined);
 }
 
+/** Whether the selector lacks the labels or values that would exclude a namespace, as after a merge patch has removed their nulls. */
+function hasEmptySelector(cluster: OpenLakeCluster): boolean {
+  const { from, selector } = allowedNamespacesOf(cluster);
+  if (from !== 'Selector' || selector === undefined) return false;
+  const { matchLabels = {}, matchExpressions = [] } = selector;
+  const excludesNone = matchExpressions.some(({ operator, values = [] }) => operator === 'NotIn' && values.length === 0);
+  return excludesNone || Object.keys(matchLabels).length + matchExpressions.length === 0;
+}
+
 /** A request that fails changes nothing: it enables no namespace, and locks nobody out. */
 export async function checkNamespace(check: Check, context: PassContext): Promise<NamespaceState> {
   const { client, nowMs, onError } = context;
@@ -68,13 +77,20 @@ export async function checkNamespace(check: Check, context: PassContext): Promis
       return undefined;
     });
   const last = previous === undefined ? recordedBindings(cluster).get(namespace) : previous.binding;
-  const [isAllowed, review] = await Promise.all([ask(allows(check, client)), ask(reviewSecrets({ namespace, client }))]);
+  const [isSelected, review] = await Promise.all([ask(allows(check, client)), ask(reviewSecrets({ namespace, client }))]);
+  const isAllowed = isSelected === true && hasEmptySelector(cluster) && !wasAdmitted(check, last) ? undefined : isSelected;
   if (isAllowed === true && review?.isAllowed === true)
     return { ...enabled, binding: await followBinding({ namespace, name: review.bindingName, last }, context) };
   const lacksSecrets = review?.isAllowed === false;
   const newAccount = lacksSecrets && last !== undefined && (await ask(findNewAccount(last, { namespace, client })));
   const isRevoked = lacksSecrets && newAccount === false;
   return judgeLack(check, { isAllowed, isRevoked, newAccount: newAccount || undefined, last }, now);
+}
+
+/** The statuses tell where no RoleBinding gives the permission. */
+function wasAdmitted({ previous, members }: Check, last: KnownBinding | undefined): boolean {
+  if (last !== undefined) return true;
+  return previous === undefined ? conditionsOf(members).some(({ reason }) => reason === 'InForce') : previous.lack === undefined;
 }
 
 type Answers = {
@@ -142,7 +158,9 @@ function explainUndecided({ cluster, namespace }: Check): Finding {
   const { name, namespace: home } = cluster.metadata;
   const refused = `spec.allowedNamespaces of OpenLakeCluster ${home}/${name} has an unknown field, which an administrator must correct`;
   const unanswered = `the API server has yet to tell whether the namespace ${namespace} is enabled`;
-  return no('NamespaceNotEnabled', mayExcludeMore(cluster) ? refused : unanswered);
+  const empty = `spec.allowedNamespaces.selector of OpenLakeCluster ${home}/${name} lacks its labels or values: expected them, or from: All`;
+  if (mayExcludeMore(cluster)) return no('NamespaceNotEnabled', refused);
+  return no('NamespaceNotEnabled', hasEmptySelector(cluster) ? empty : unanswered);
 }
 
 /** Whether a condition says that the namespace lacks its label or its RoleBinding. */

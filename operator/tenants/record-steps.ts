@@ -1,7 +1,7 @@
 /** Reports what the access plan of a pass has done: its failures, and the Events of its steps. */
 import type { Convergence } from './access/converge.ts';
 import type { Step, WantedUser } from './access/state.ts';
-import { policyWarnings } from './bucket/omitted-settings.ts';
+import { policyEvents } from './bucket/omitted-settings.ts';
 import type { FoundCluster } from './find-cluster.ts';
 import type { Member } from './members.ts';
 import type { ClusterPass } from './pass.ts';
@@ -20,8 +20,8 @@ export function recordSteps({ done, failures }: Convergence, orphans: readonly W
 }
 
 function recordOwnSteps(member: Member, steps: readonly Step[], { managers, record }: ClusterPass): void {
-  const warnings = member === managers.get(member.key) ? policyWarnings(member, steps) : [];
-  for (const warning of warnings) record(member.about, warning);
+  const events = member === managers.get(member.key) ? policyEvents(member, steps) : [];
+  for (const event of events) record(member.about, event);
   const endedKeys = steps.flatMap((step) => (step.kind === 'deleteKeys' ? step.keys : []));
   for (const key of endedKeys) record(member.about, { type: 'Normal', reason: 'KeysEnded', message: `revoked the access key ${key}` });
 }

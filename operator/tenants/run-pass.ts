@@ -7,6 +7,7 @@ import type { OpenLakeCluster } from '../api/cluster.ts';
 import { isNotFound, unless } from '../kube/errors.ts';
 import { getObject } from '../kube/patch.ts';
 import { applyMembers, type Finish, findObstacle, type Pass } from './apply-members.ts';
+import { appliedHazards, needsFinalizer } from './bucket/end-settings.ts';
 import { findCluster } from './find-cluster.ts';
 import { type Member, managersOf, readMember } from './members.ts';
 import type { Memory } from './memory.ts';
@@ -75,8 +76,10 @@ async function prepare(member: Member, pass: Pass): Promise<readonly Member[]> {
   // The change brings another pass.
   if (live?.uid !== member.uid || live.generation !== member.generation || live.isDeleted !== member.isDeleted) return [];
   if (live.isDeleted) return live.hasFinalizer ? [live] : [];
-  const needsFinalizer = live.kind === 'user' || live.spec.deletionPolicy === 'Delete';
-  if (findObstacle(live, pass) === undefined) await setFinalizer(live, needsFinalizer, pass.client);
+  // What a bucket has applied stays in effect while it waits.
+  const hasHazards = live.kind === 'bucket' && pass.cluster !== undefined && appliedHazards(live).length > 0;
+  if (hasHazards || findObstacle(live, pass) === undefined)
+    await setFinalizer(live, live.kind === 'user' || needsFinalizer(live), pass.client);
   return [live];
 }
 
@@ -86,11 +89,13 @@ async function conclude(member: Member, finish: Finish, pass: Pass): Promise<voi
     const outcome = findObstacle(member, pass) ?? (await finish(member).catch(explainFailure));
     if (outcome === undefined) {
       await setFinalizer(member, false, pass.client);
+      pass.memory.forgetMarks(member.uid);
       pass.memory.postpone(member.key, Number.POSITIVE_INFINITY);
       return;
     }
     const concludedMs = pass.nowMs();
     const waitMs = await reportOutcome(member, outcome, pass);
+    if (outcome.status !== undefined) pass.memory.forgetMarks(member.uid);
     pass.memory.postpone(member.key, concludedMs + waitMs);
   } catch (error) {
     pass.onError(member.key, error);

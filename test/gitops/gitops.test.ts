@@ -100,10 +100,10 @@ for (const tool of [argoCd, flux]) {
       assert.deepEqual(load.failures, []);
     });
 
-    test('a revert takes a public policy and an expiration away', async () => {
+    test('with the defaults, a revert takes a public policy and an expiration away', async () => {
       site.edit(TEAM, ([bucket]) => {
         bucket?.setIn(['spec', 'policy'], PUBLIC);
-        bucket?.setIn(['spec', 'lifecycle'], [{ expiration: { days: 1 } }]);
+        bucket?.setIn(['spec', 'lifecycle'], [{ filter: { allKeys: true }, expiration: { days: 1 } }]);
       });
       await commit('Publish the bucket');
       await site.waitFor('teams', 'Healthy');
@@ -114,8 +114,11 @@ for (const tool of [argoCd, flux]) {
       await assert.rejects(client.send(new GetBucketLifecycleConfigurationCommand({ Bucket })), { name: 'NoSuchLifecycleConfiguration' });
     });
 
-    test('without omittedSettings, a setting that stays is a failure, until the field returns', async () => {
-      site.edit(TEAM, ([bucket]) => ['omittedSettings', 'quota'].map((field) => bucket?.deleteIn(['spec', field])));
+    test('with omittedSettings: Warn, a setting that stays is a failure, until the field returns', async () => {
+      site.edit(TEAM, ([bucket]) => {
+        bucket?.setIn(['spec', 'omittedSettings'], 'Warn');
+        bucket?.deleteIn(['spec', 'quota']);
+      });
       await commit('Remove the quota');
       await site.waitFor('teams', 'Failed');
       await site.push('revert', '--no-edit', 'HEAD');

@@ -3,7 +3,7 @@
 const strings = { 'example.com/a': 'b' };
 const selector = { matchLabels: strings, matchExpressions: [{ key: 'team', operator: 'In', values: ['a'] }] };
 const resources = { requests: { cpu: 1 }, limits: { memory: '1Gi' } };
-const allow = [{ namespace: 'a', bucket: 'corp', prefix: 'a/', modes: ['Backup'] }];
+const allow = [{ namespace: 'a', bucket: 'corp', prefix: 'a/', allKeys: false, modes: ['Backup'] }];
 const secretKey = { name: 'values', key: 'token' };
 
 export const CLUSTER_SAMPLES: readonly object[] = [
@@ -153,7 +153,7 @@ export const BUCKET_SAMPLES: readonly object[] = [
       {
         id: 'a',
         status: 'Disabled',
-        filter: { prefix: 'a', tags: strings, objectSizeGreaterThan: 1, objectSizeLessThan: 9 },
+        filter: { prefix: 'a', allKeys: false, tags: strings, objectSizeGreaterThan: 1, objectSizeLessThan: 9 },
         expiration: { days: 1 },
       },
       { expiration: { date: '2030-01-01T00:00:00Z' }, noncurrentVersionExpiration: { noncurrentDays: 1, newerNoncurrentVersions: 1 } },
@@ -165,6 +165,7 @@ export const BUCKET_SAMPLES: readonly object[] = [
       name: 'absent',
       bucket: 'corp',
       prefix: 'a/',
+      allKeys: false,
       mode: 'WriteBack',
       deletes: 'Mirror',
       maxBytes: '1Gi',
@@ -175,7 +176,7 @@ export const BUCKET_SAMPLES: readonly object[] = [
       guard: 'All',
       eviction: 'KeepCached',
       proof: 'Download',
-      remoteExpirations: [{ prefix: 'logs/', days: 30 }],
+      remoteExpirations: [{ prefix: 'logs/', allKeys: false, days: 30 }],
     },
     deletionPolicy: 'Delete',
     tags: strings,

@@ -105,8 +105,7 @@ describe('changes to a cluster with a team', () => {
 
   test('a lifecycle rule with a misplaced prefix stops deleting, and the rest of the apply takes effect', async () => {
     const [expiration, logs] = [{ days: 7 }, { filter: { prefix: 'logs/' }, expiration: { days: 1 } }];
-    // As an API server with an earlier CRD has stored it.
-    await apply(data, { lifecycle: [{ expiration }, logs] }, 'InForce');
+    await apply(data, { lifecycle: [{ filter: { allKeys: true }, expiration }, logs] }, 'InForce');
     await apply(trainer, { buckets: [READ_WRITE] }, 'InForce');
     assert.deepEqual([await lifecycleRules(), await mayList()], [['rule-1 ', 'rule-2 logs/'], true]);
 
@@ -127,7 +126,7 @@ describe('changes to a cluster with a team', () => {
     assert.deepEqual(await lifecycleRules(), ['rule-1 tmp/']);
   });
 
-  test('a null that kubectl apply removes is refused too, until the manifest omits the field', async () => {
+  test('a null that kubectl apply removes is refused too, until the manifest says what it means', async () => {
     const expiration = { days: 7 };
     for (const rule of [{ filter: { prefix: null } }, { filter: null }, { status: null }]) {
       await applyWithKubectl({
@@ -140,9 +139,53 @@ describe('changes to a cluster with a team', () => {
       await cluster.waitUntil(field, async () => (await apply(data, {}, 'SettingRefused')).includes(`lifecycle[0].${field} = null`));
       assert.deepEqual(await lifecycleRules(), ['rule-2 tmp/']);
     }
-    await applyWithKubectl({ lifecycle: [{ expiration }, { filter: { prefix: 'tmp/' }, expiration }] });
+    await applyWithKubectl({
+      lifecycle: [
+        { filter: { allKeys: true }, expiration },
+        { filter: { prefix: 'tmp/' }, expiration },
+      ],
+    });
     await apply(data, {}, 'InForce');
     assert.deepEqual(await lifecycleRules(), ['rule-1 ', 'rule-2 tmp/']);
+  });
+
+  test('a prefix whose null a merge patch has removed does not mean the whole bucket', async () => {
+    const expiration = { days: 7 };
+    await cluster.plane.kubectlMust(
+      'annotate',
+      '--namespace',
+      red,
+      'openlakebucket/data',
+      'kubectl.kubernetes.io/last-applied-configuration-',
+    );
+    const lifecycle = [
+      { filter: { prefix: null }, expiration },
+      { filter: { prefix: 'tmp/' }, expiration },
+    ];
+    assert.match(await apply(data, { lifecycle }, 'SettingRefused'), /spec\.lifecycle\[0\]\.filter\.prefix is missing: .*allKeys: true/);
+    assert.deepEqual(await lifecycleRules(), ['rule-2 tmp/']);
+    await apply(data, { lifecycle: lifecycle.slice(1) }, 'InForce');
+  });
+
+  test('a server-side apply of the previous manifest ends a public policy, and so does a prune', async () => {
+    const site: Tenant = { kind: 'OpenLakeBucket', name: 'site' };
+    const Statement = [{ Effect: 'Allow', Principal: '*', Action: 's3:ListBucket', Resource: 'arn:aws:s3:::site' }];
+    const published = { policy: { Version: '2012-10-17', Statement } };
+    const listAnonymously = async (): Promise<number> => (await fetch(`${endpoint()}/site`)).status;
+    const sync = async (fields: object): Promise<number> => {
+      const spec = { clusterRef: { name: 'minimal', namespace: cluster.namespace }, ...fields };
+      await cluster.plane.apply({
+        apiVersion: 'openlake.dev/v1alpha2',
+        kind: site.kind,
+        metadata: { name: site.name, namespace: red },
+        spec,
+      });
+      await apply(site, {}, 'InForce');
+      return await listAnonymously();
+    };
+    assert.deepEqual([await sync({}), await sync(published), await sync({}), await sync(published)], [403, 200, 403, 200]);
+    await cluster.plane.kubectlMust('delete', '--namespace', red, 'openlakebucket/site');
+    assert.equal(await listAnonymously(), 403);
   });
 
   test('an Allow whose condition has lost its value lets nobody in', async () => {

@@ -9,8 +9,8 @@ import { isRead, isUpload, type LinkedCluster, Pair, remoteAt } from './linked-c
 /** The remote `shared`, which the cluster of these cases must declare. */
 export function tenantRemote(endpoint: string): object {
   const allow = [
-    { namespace: 'vision', bucket: 'backup-only-remote', modes: ['Backup'] },
-    { namespace: 'vision', bucket: 'trusted-remote', modes: ['Backup', 'WriteBack'] },
+    { namespace: 'vision', bucket: 'backup-only-remote', allKeys: true, modes: ['Backup'] },
+    { namespace: 'vision', bucket: 'trusted-remote', allKeys: true, modes: ['Backup', 'WriteBack'] },
   ];
   return remoteAt('shared', endpoint, { allow });
 }

@@ -82,7 +82,7 @@ export function allowLinks(cluster: OpenLakeCluster, buckets: readonly LocalBuck
   const links = buckets.flatMap(({ spec }) => (spec.remote === undefined ? [] : [linkOf(spec.remote)]));
   const remotes = cluster.spec.remotes?.map((remote) => {
     const own = links.filter((link) => link.remote === remote.name);
-    const rules = own.map(({ bucket, prefix }) => ({ namespace: BUCKET_NAMESPACE, bucket, prefix }));
+    const rules = own.map(({ bucket, prefix }) => ({ namespace: BUCKET_NAMESPACE, bucket, ...(prefix ? { prefix } : { allKeys: true }) }));
     return own.length === 0 ? remote : { ...remote, allow: [...(remote.allow ?? []), ...rules] };
   });
   return remotes === undefined ? cluster : { ...cluster, spec: { ...cluster.spec, remotes } };

@@ -19,7 +19,8 @@ export function readRemotes(
 ): { readonly remotes: readonly RemoteConfig[]; readonly notes: readonly string[] } {
   const secrets = [...(given ?? []), ...readSecretFolders(paths, secretsOfRemotes(cluster.spec.remotes))];
   const applied = cluster.spec.remotes?.length ? appliedRemotes(paths) : [];
-  const { remotes, problems } = planRemotes(cluster, { secrets, applied, isLocal: true });
+  const { remotes, problems, refusedRules } = planRemotes(cluster, { secrets, applied, isLocal: true, isRestored: given === undefined });
+  if (refusedRules.length > 0) throw new LocalError(refusedRules.join('\n'));
   if (given === undefined || problems.length === 0) return { remotes, notes: problems.map(describeUnusable) };
   const lines = problems.map(({ name, finding }) => `Cannot use remote ${name}: ${finding.message}`);
   throw new LocalError(

@@ -12,16 +12,17 @@ import { findConsoleSecret } from './console-secret.ts';
 import { planCredentials } from './credentials.ts';
 import { type Identity, identitySecret, planIdentity } from './identity.ts';
 import { planKms } from './kms.ts';
-import { describeUnusable, planRemotes } from './remotes.ts';
+import { describeUnusable, planRemotes, type RemotesPlan } from './remotes.ts';
+
+/** A condition has room for only a few. */
+const NAMED_RULES = 3;
 
 export type KnownSecrets = { readonly identity: Identity } & Pick<ClusterSecrets, 'credentials' | 'kms' | 'remotes' | 'consoleSecret'>;
 
 /** The secrets; undefined while one of them has to be created or corrected first. */
 export function findSecrets(draft: Draft, resource: OpenLakeCluster): KnownSecrets | undefined {
   const { snapshot, actions, findings } = draft;
-  const { remotes, problems } = planRemotes(resource, { secrets: snapshot.secrets, applied: snapshot.applied?.remotes ?? [] });
-  const unusable = together(problems.map((problem) => ({ ...problem.finding, message: describeUnusable(problem) })));
-  if (unusable !== undefined) findings.RemotesValid = unusable;
+  const remotes = findRemotes(draft, resource);
   const identity = planIdentity(snapshot, resource.spec.adopt);
   const credentials = planCredentials(resource, snapshot);
   if (identity.kind === 'blocked') {
@@ -46,4 +47,16 @@ export function findSecrets(draft: Draft, resource: OpenLakeCluster): KnownSecre
   }
   if (kms.kind === 'blocked') return undefined;
   return { identity: identity.identity, credentials: credentials.credentials, kms: kms.kms, remotes, consoleSecret };
+}
+
+function findRemotes({ snapshot, findings }: Draft, resource: OpenLakeCluster): RemotesPlan['remotes'] {
+  const { secrets, applied, cluster } = snapshot;
+  const isRestored = cluster.status.bootstrapped === true ? applied === undefined : resource.spec.adopt !== undefined;
+  const { remotes, problems, refusedRules } = planRemotes(resource, { secrets, applied: applied?.remotes ?? [], isRestored });
+  const finding = together([
+    ...problems.map((problem) => ({ ...problem.finding, message: describeUnusable(problem) })),
+    ...refusedRules.slice(0, NAMED_RULES).map((message) => no('AllowRuleRefused', message)),
+  ]);
+  if (finding !== undefined) findings.RemotesValid = finding;
+  return remotes;
 }

@@ -21,16 +21,21 @@ import { tokenFileOf } from '../../desired/remote-tokens.ts';
 import { type Finding, no } from '../conditions.ts';
 import { gravest, missingSecret } from '../missing-secret.ts';
 import type { ObservedSecret } from '../snapshot.ts';
+import { nodeRuleOf, planAllowRules } from './allow-rules.ts';
 
 export type RemotesPlan = {
   readonly remotes: readonly RemoteConfig[];
   /** One for each unusable remote. None shows a value of a Secret. */
   readonly problems: readonly { readonly name: string; readonly finding: Finding; readonly isKept: boolean }[];
+  /** What is wrong with `allow` rules. */
+  readonly refusedRules: readonly string[];
 };
 
 type Sources = {
   readonly secrets: readonly ObservedSecret[];
   readonly applied: readonly RemoteConfig[];
+  /** The cluster has run with this spec, but `applied` may be lost. Its `allow` rules then count as applied. */
+  readonly isRestored?: boolean;
   /** No kubelet projects tokens for the nodes. */
   readonly isLocal?: boolean;
 };
@@ -53,15 +58,19 @@ const PROXY_KEYS = [
  */
 export function planRemotes({ spec }: OpenLakeCluster, sources: Sources): RemotesPlan {
   const problems: RemotesPlan['problems'][number][] = [];
+  const refusedRules: string[] = [];
   const remotes = (spec.remotes ?? []).flatMap((remote): RemoteConfig[] => {
-    const { name, allow = [] } = remote;
+    const { name } = remote;
+    const applied = sources.applied.find((other) => other.name === name);
+    const rules = planAllowRules(remote, (sources.isRestored === true ? remote.allow?.map(nodeRuleOf) : applied?.allow) ?? []);
+    refusedRules.push(...rules.problems.map(describeProblem));
     const found = resolve(remote, sources);
     const finding = gravest([typeof found === 'string' ? no('RemoteUnusable', found) : undefined, ...findMissing(remote, sources)]);
-    const settings = finding === undefined && typeof found !== 'string' ? found : sources.applied.find((other) => other.name === name);
+    const settings = finding === undefined && typeof found !== 'string' ? found : applied;
     if (finding !== undefined) problems.push({ name, finding, isKept: settings !== undefined });
-    return settings === undefined ? [] : [{ ...settings, allow }];
+    return settings === undefined ? [] : [{ ...settings, allow: rules.allow }];
   });
-  return { remotes, problems };
+  return { remotes, problems, refusedRules };
 }
 
 export function describeUnusable({ name, finding: { message }, isKept }: RemotesPlan['problems'][number]): string {

@@ -4,7 +4,9 @@ import { documentOf, except, isAllow, type JsonStatement, statementsOf, uncovere
 import { bindPolicy, type Directory, principalsOf, storedStatementsOf } from '../../../node/policy/missing-principals.ts';
 import { parseName, replacePrincipals } from '../../../node/policy/principals.ts';
 import { withComplianceRule } from '../bucket/compliance-lock.ts';
+import { namesDeletedPrincipal, wasApplied } from '../bucket/marks.ts';
 import { mayBeOfResource } from '../user/user-name.ts';
+import { endedAllows } from './ended-allows.ts';
 import { onlyRevocations } from './only-revocations.ts';
 import type { Refusals, Stored, WantedBucket } from './state.ts';
 
@@ -20,6 +22,10 @@ export type BucketGoal = {
   readonly isRestricted?: boolean;
   /** Whether the problem may be in a Deny. */
   readonly lacksDenial?: boolean;
+  /** The OpenLakeUsers whom the Deny statements of a valid policy name. `unknown` ones have never existed, and may be misspelled. */
+  readonly denied?: Readonly<Record<'known' | 'unknown', readonly string[]>> | undefined;
+  /** Whether the resource has applied the stored policy. */
+  readonly isOwn?: boolean;
 };
 
 /** `taken`: the ARNs of users who have the name of an OpenLakeUser, but are not theirs. They must not get its Allow. */
@@ -46,13 +52,29 @@ type Observed = {
   readonly directory: Directory;
 };
 
-export function bucketGoal(bucket: WantedBucket, stored: Stored, directory: Directory): BucketGoal {
-  const present = stored.buckets.get(bucket.name)?.policy ?? '';
+export function bucketGoal(wanted: WantedBucket, stored: Stored, directory: Directory): BucketGoal {
+  const present = stored.buckets.get(wanted.name)?.policy ?? '';
+  const isOwn = wanted.marks?.some((mark) => wasApplied(mark, present)) === true;
+  const bucket = isOwn && wanted.reverts === true ? { ...wanted, policy: '' } : wanted;
   const refusals: Refusals = stored.refusals.get(`bucket/${bucket.name}`) ?? new Map();
   const observed = { bucket, present, previous: storedStatementsOf(present, directory), refusals, directory };
-  const goal = wholeGoal(observed);
-  if (bucket.onlyRevokes !== true || goal.document === present) return goal;
-  return { ...goal, document: revocationsTowards(goal.document, observed) };
+  const whole = wholeGoal(observed);
+  const denied = whole.problem === undefined ? findDenied(observed) : undefined;
+  const goal = { ...whole, denied, isOwn };
+  const onlyRevokes = bucket.onlyRevokes === true || Boolean(denied?.unknown.length);
+  return onlyRevokes && goal.document !== present ? { ...goal, document: revocationsTowards(goal.document, observed) } : goal;
+}
+
+/** A missing name in NotPrincipal only denies more. */
+function findDenied({ bucket: { policy = '', deniedUsers = [] }, directory }: Observed): BucketGoal['denied'] {
+  const denials = statementsOf(policy).filter((statement) => !isAllow(statement) && 'Principal' in statement);
+  const denied = { known: [] as string[], unknown: [] as string[] };
+  for (const arn of new Set(denials.flatMap(principalsOf))) {
+    const name = parseName(arn, directory.account);
+    if (name?.kind !== 'user' || !mayBeOfResource(name.name)) continue;
+    denied[directory.find(name, arn) === 'expected' && !deniedUsers.includes(arn) ? 'unknown' : 'known'].push(arn);
+  }
+  return denied;
 }
 
 function revocationsTowards(goal: string, { present, previous, refusals }: Observed): string {
@@ -79,7 +101,7 @@ function goalOfSpec(observed: Observed): BucketGoal {
   const namesDeleted = missingPrincipalsIn(present, directory).length > 0;
   const bound =
     bucket.policy === undefined
-      ? { document: presentWithRule(observed), expected: [], problem: undefined }
+      ? { document: leftPolicy(observed), expected: [], problem: undefined }
       : bindPolicy(bucket.policy, bucket.name, namesDeleted ? acceptingAnyArn(directory) : directory);
   const written = withComplianceRule(bound.document, bucket);
   if (!namesDeleted) return { document: written, expected: [...new Set(bound.expected)], problem: bound.problem };
@@ -91,10 +113,10 @@ function goalOfSpec(observed: Observed): BucketGoal {
 
 /** The previous policy with each new Deny that is valid. */
 function goalWhileRejected(problem: string, observed: Observed): BucketGoal {
-  const { bucket, present, previous, refusals, directory } = observed;
+  const { bucket, present, previous, refusals } = observed;
   const statements = statementsOf(bucket.policy ?? '');
   const writtenDenials = statements.filter((statement) => !isAllow(statement));
-  const validDenials = writtenDenials.flatMap((denial) => statementsOf(bindPolicy(documentOf([denial]), bucket.name, directory).document));
+  const validDenials = boundDenials(statements, observed);
   const lacksDenial = statements.length === 0 || validDenials.length < writtenDenials.length;
 
   const added = uncovered(validDenials, previous);
@@ -104,6 +126,22 @@ function goalWhileRejected(problem: string, observed: Observed): BucketGoal {
   const extended = additions.map((denials) => withComplianceRule(documentOf([...previous, ...denials]), bucket));
   const document = [...extended, presentWithRule(observed)].find((choice) => !refusals.has(choice)) ?? present;
   return { document, expected: [], problem, lacksDenial };
+}
+
+/** Each Deny that is valid in isolation, as nodes accept it now. */
+function boundDenials(statements: readonly JsonStatement[], { bucket, directory }: Observed): readonly JsonStatement[] {
+  const denials = statements.filter((statement) => !isAllow(statement));
+  return denials.flatMap((denial) => statementsOf(bindPolicy(documentOf([denial]), bucket.name, directory).document));
+}
+
+/** The stored policy, without the Allow statements of deleted resources. */
+function leftPolicy(observed: Observed): string {
+  const { bucket, present, previous } = observed;
+  const ended = bucket.ending === undefined ? [] : endedAllows(bucket.ending, observed);
+  if (ended.length === 0) return presentWithRule(observed);
+  // The ID of a deleted user cannot be written again, so the Deny that covers them if they return comes from the spec.
+  const denials = namesDeletedPrincipal(present) ? boundDenials(statementsOf(bucket.ending?.declared ?? ''), observed) : [];
+  return withComplianceRule(documentOf([...except(previous, ended), ...uncovered(denials, previous)]), bucket);
 }
 
 /** The stored policy, changed only if it must gain or lose the rule about compliance mode. */

@@ -40,6 +40,8 @@ export type Convergence = {
   readonly want: (identities: Identities) => Promise<Wanted>;
   /** The client that acts for the resource of this bucket. */
   readonly clientOf: (name: string, namespace: string | undefined) => StorageClient;
+  /** Called before the write of a bucket's policy, because a request that fails may have taken effect. */
+  readonly beforePolicy?: (step: Extract<Step, { readonly document: string }>, namespace: string | undefined) => void;
   /** These are filled during the pass. */
   readonly failures: Map<Holder, unknown>;
   readonly done: Step[];
@@ -126,7 +128,9 @@ async function applySteps(run: Run, steps: readonly Step[], stored: Stored): Pro
   const { pass } = run;
   const failedAtMs = ({ holder }: Step): number => pass.seen.failedAtMs.get(holder) ?? 0;
   for (const step of steps.toSorted((left, right) => failedAtMs(left) - failedAtMs(right))) {
-    const client = step.kind === 'bucketPolicy' ? pass.clientOf(step.name, stored.buckets.get(step.name)?.namespace) : pass.storage;
+    const namespace = stored.buckets.get(step.name)?.namespace;
+    if (step.kind === 'bucketPolicy') pass.beforePolicy?.(step, namespace);
+    const client = step.kind === 'bucketPolicy' ? pass.clientOf(step.name, namespace) : pass.storage;
     await attempt(run, step.holder, () => applyOrRefuse(client, step, pass));
   }
 }

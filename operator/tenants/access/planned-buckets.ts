@@ -50,16 +50,19 @@ function planBucket(bucket: WantedBucket, { stored, takenArns }: Context): Plann
     stored: storedStatementsOf(present, directory),
     goal: statementsOf(goal.document),
     hasFailed: stored.failures.has(holder),
+    // Adding the valid Denies of a rejected policy to somebody else's does not make that the resource's.
+    isOwn: goal.isOwn === true || (Boolean(bucket.policy) && (goal.problem === undefined || present === '')),
   };
   return { bucket, goal, changingPolicy };
 }
 
 /** Whether the goal is all that the spec asks for. */
 function isWholeSpec(goal: BucketGoal | undefined, { isOmitted, onlyRevokes }: WantedBucket): boolean {
-  if (goal === undefined || onlyRevokes === true) return false;
+  if (goal === undefined || onlyRevokes === true || mayMisspellUser(goal)) return false;
   // A namespace omits the policy in order to leave it to an administrator.
   const isLeftToAdministrator = isOmitted && goal.isRestricted === true;
   return goal.problem === undefined || isLeftToAdministrator;
 }
 
-const mayLackDenial = (goal: BucketGoal | undefined): boolean => goal === undefined || goal.lacksDenial === true;
+const mayMisspellUser = ({ denied }: BucketGoal): boolean => Boolean(denied?.unknown.length);
+const mayLackDenial = (goal: BucketGoal | undefined): boolean => goal === undefined || goal.lacksDenial === true || mayMisspellUser(goal);

@@ -16,7 +16,18 @@ export type WantedBucket = {
   /** Whether a change of its policy applies only as far as it takes access away. No grant to it grows. */
   readonly onlyRevokes?: boolean;
   readonly deniesComplianceLock: boolean;
+  /** Those of the policies that the resource has written (bucket/marks.ts). */
+  readonly marks?: readonly string[];
+  /** Whether an undefined `policy` deletes the stored one if that is the resource's. */
+  readonly reverts?: boolean;
+  /** Applies if `policy` is undefined. */
+  readonly ending?: Ending | undefined;
+  /** The ARNs of users whom a Deny names, and who have existed. */
+  readonly deniedUsers?: readonly string[] | undefined;
 };
+
+/** How the Allow statements of a bucket's deleted resources are known: by the marks of their policies, or by the policy of the spec. */
+export type Ending = { readonly marks: readonly string[]; readonly declared: string; readonly onlyPublic: boolean };
 
 export type WantedUser = {
   readonly name: string;
@@ -85,11 +96,19 @@ export type ChangingPolicy = {
   readonly goal: readonly JsonStatement[];
   /** Whether a step of its holder has failed in this pass. */
   readonly hasFailed: boolean;
+  /** Of a bucket: whether its next document counts as applied by the resource. */
+  readonly isOwn?: boolean;
 };
 
 export type Step = { readonly holder: Holder; readonly name: string; readonly phase: 'revoke' | 'deny' | 'allow' } & (
   | { readonly kind: 'deleteKeys' | 'deactivateKeys'; readonly keys: readonly string[] }
   | { readonly kind: 'createUser' | 'deleteUser'; readonly namespace: string }
   /** An empty document deletes the policy. */
-  | { readonly kind: 'userPolicy' | 'bucketPolicy'; readonly policyName: string; readonly document: string; readonly previous?: string }
+  | {
+      readonly kind: 'userPolicy' | 'bucketPolicy';
+      readonly policyName: string;
+      readonly document: string;
+      readonly previous?: string;
+      readonly isOwn?: boolean;
+    }
 );

@@ -3,7 +3,7 @@ import type { AwsError } from '../../../node/client/aws-client.ts';
 import { LOCKOUT_POLICY } from '../../../node/names/namespace-protocol.ts';
 import { documentOf, except } from '../../../node/policy/json-statements.ts';
 import { TOO_LARGE_MESSAGE } from '../../../node/policy/policy-error.ts';
-import { endAccess } from './end-access.ts';
+import { DENY_ALL, endAccess } from './end-access.ts';
 import type { Change } from './order.ts';
 import type { PlannedUser } from './planned-users.ts';
 import type { ChangingPolicy, Step, Stored, Wanted } from './state.ts';
@@ -69,13 +69,39 @@ function earlyRevocations(round: Round): readonly Step[] {
 
 /**
  * The last resort. If there is room, nodes object to a new statement, and the goal changes once they have rejected the whole policy too.
- * If there is none, as when two large policies swap their positions, no order is safe, but otherwise their new Denies would never apply.
+ * If there is none, as when two large policies swap their positions, no order is safe. So the users who could get too much in between are
+ * locked out first, until all that limits them is in effect.
  */
 function wholeWrites(round: Round): readonly Step[] {
   // It would grant too much for as long as the failure lasts.
   const mustWait = (blocked: Pending): boolean => lacksRoom(blocked, round) && waitsForFailure(blocked);
   const due = blockedPolicies(round).filter((blocked) => !mustWait(blocked));
-  return due.map(({ policy }) => writeOf(policy, policy.document, 'allow'));
+  const steps = due.map((blocked) => {
+    const exposed = lacksRoom(blocked, round) ? exposedUsers(blocked, round) : [];
+    return { exposed, writes: exposed.length === 0 ? [writeOf(blocked.policy, blocked.policy.document, 'allow')] : [] };
+  });
+  const lockouts = [...new Set(steps.flatMap(({ exposed }) => exposed))].map((name) => lockoutStep(name, DENY_ALL));
+  return [...lockouts, ...steps.flatMap(({ writes }) => writes)];
+}
+
+/** The names of the users whom a write ahead of the limits that it waits for may concern, and who are not locked out yet. */
+function exposedUsers(blocked: Pending, { stored, verdicts }: Round): readonly string[] {
+  const limits = limitsAwaitedBy(blocked);
+  const policies = limits.length === 0 ? [] : [blocked.policy, ...limits.map(({ policy }) => policy)];
+  const names = policies.filter(({ userArn }) => userArn !== undefined).map(({ name }) => name);
+  return names.filter((name) => verdicts.get(name)?.mayHaveKeys === false && stored.users.get(name)?.policies.has(LOCKOUT_POLICY) !== true);
+}
+
+/** An empty document ends the lockout. */
+function lockoutStep(name: string, document: string): Step {
+  return {
+    holder: `user/${name}`,
+    name,
+    phase: document === '' ? 'allow' : 'deny',
+    kind: 'userPolicy',
+    policyName: LOCKOUT_POLICY,
+    document,
+  };
 }
 
 type Pending = { readonly policy: ChangingPolicy; readonly changes: readonly Change[] };
@@ -132,8 +158,7 @@ function creations({ wanted, stored }: Round): readonly Step[] {
 function unlocks({ users, verdicts }: Round): readonly Step[] {
   return users.flatMap(({ wanted: { name, standing }, own }): Step[] => {
     const mayReturn = standing === 'active' && verdicts.get(name)?.mayHaveKeys === true;
-    if (!mayReturn || !own.policies.has(LOCKOUT_POLICY)) return [];
-    return [{ holder: `user/${name}`, name, phase: 'allow', kind: 'userPolicy', policyName: LOCKOUT_POLICY, document: '' }];
+    return mayReturn && own.policies.has(LOCKOUT_POLICY) ? [lockoutStep(name, '')] : [];
   });
 }
 
@@ -166,7 +191,8 @@ function phaseOf(changes: readonly Change[]): Step['phase'] {
   return due.has('removeAllow') ? 'revoke' : 'allow';
 }
 
-function writeOf({ holder, name, policyName, userArn, present }: ChangingPolicy, document: string, phase: Step['phase']): Step {
+function writeOf(policy: ChangingPolicy, document: string, phase: Step['phase']): Step {
+  const { holder, name, policyName, userArn, present, isOwn = false } = policy;
   const kind = userArn === undefined ? 'bucketPolicy' : 'userPolicy';
-  return { holder, name, phase, kind, policyName, document, previous: present };
+  return { holder, name, phase, kind, policyName, document, previous: present, isOwn };
 }

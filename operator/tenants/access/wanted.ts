@@ -6,7 +6,9 @@ import { within } from '../../api/unknown-fields.ts';
 import { listObjects } from '../../kube/patch.ts';
 import { resources } from '../../kube/resources.ts';
 import { deniesComplianceLock } from '../bucket/compliance-lock.ts';
+import { isReverted } from '../bucket/omitted-settings.ts';
 import { type Bucket, keyOf, type Member, readMember, type User } from '../members.ts';
+import type { Memory } from '../memory.ts';
 import { isOutdated, type NamespaceState } from '../namespaces.ts';
 import type { ClusterPass } from '../pass.ts';
 import { policyText } from '../policy-text.ts';
@@ -18,30 +20,51 @@ type Circumstances = ClusterPass & {
   readonly namespaces: ReadonlyMap<string, NamespaceState>;
   /** False if the bucket's resource has failed to claim it, or the user's lacks its finalizer. Nothing is then granted or created. */
   readonly isClaimed: (member: Member) => boolean;
+  /** The resource with its last status, which the cache may lack. */
+  readonly latest: (bucket: Bucket) => Bucket;
+  readonly policyMarks: Memory['policyMarks'];
 };
 
 export function wantedAccess(from: Circumstances): Wanted {
-  const { members, cluster, managers } = from;
+  const { members, cluster, managers, latest } = from;
   const users = members.filter((member) => member.kind === 'user').map((user) => wantedUser(user, from));
-  const buckets = [...new Set(managers.values())].map((bucket) => wantedBucket(bucket, from));
+  const resourcesOfBuckets = members.filter((member) => member.kind === 'bucket');
+  const deleted = resourcesOfBuckets.filter(({ isDeleted }) => isDeleted).map(latest);
+  const deletedByManager = Map.groupBy(deleted, ({ key }) => managers.get(key));
+  const buckets = [...new Set(managers.values())].map((bucket) => wantedBucket(latest(bucket), deletedByManager.get(bucket) ?? [], from));
   return { home: cluster.metadata.namespace, buckets, users };
 }
 
-function wantedBucket(bucket: Bucket, { cluster, namespaces, isClaimed }: Circumstances): WantedBucket {
-  const { storedName, namespace, spec, isDeleted, problems } = bucket;
-  const state = namespaces.get(namespace);
+/** `deleted`: the deleted resources of its bucket, which may include this one. */
+function wantedBucket(bucket: Bucket, deleted: readonly Bucket[], from: Circumstances): WantedBucket {
+  const { storedName, namespace, spec, status, isDeleted, problems } = bucket;
+  const state = from.namespaces.get(namespace);
   const isLeft = isDeleted || (spec.policy === undefined && spec.omittedSettings !== 'Remove');
-  const onlyRevokes = isOutdated(state);
-  const isNotEnabled = state?.lack !== undefined && !onlyRevokes;
-  const cannotBeApplied = problems !== '' || !isClaimed(bucket);
+  const isNotEnabled = state?.lack !== undefined && !isOutdated(state);
+  const cannotBeApplied = problems !== '' || !from.isClaimed(bucket);
+  // An invalid spec may have a policy under a misspelled name.
+  const isPaused = isNotEnabled || (!isLeft && cannotBeApplied) || (!isDeleted && problems !== '');
+  const marksOf = (one: Bucket): readonly string[] => [one.status.settings?.['policy'] ?? '', ...(from.policyMarks.get(one.uid) ?? [])];
+  const ending = {
+    marks: deleted.flatMap(marksOf),
+    declared: isDeleted ? policyText(spec.policy) : '',
+    // The users whom the policy names may have to empty the bucket.
+    onlyPublic: isDeleted && spec.deletionPolicy === 'Delete',
+  };
+  // A deletion needs no enabled namespace. A resource that takes over with a policy replaces the previous one without a gap.
+  const ends = deleted.length > 0 && (isLeft || isNotEnabled);
   return {
     name: storedName,
     namespace,
-    policy: isLeft ? undefined : policyText(spec.policy),
+    policy: isLeft || ends ? undefined : policyText(spec.policy),
     isOmitted: isDeleted || spec.policy === undefined,
-    isPaused: isNotEnabled || (!isLeft && cannotBeApplied),
-    onlyRevokes,
-    deniesComplianceLock: deniesComplianceLock(cluster, namespace),
+    isPaused: isPaused && !ends,
+    onlyRevokes: isOutdated(state) || isPaused,
+    deniesComplianceLock: deniesComplianceLock(from.cluster, namespace),
+    marks: marksOf(bucket),
+    reverts: !isDeleted && !cannotBeApplied && isReverted('policy', bucket),
+    ending: ends ? ending : undefined,
+    deniedUsers: status.deniedUsers,
   };
 }
 

@@ -1,15 +1,43 @@
-/** Leaves out the lifecycle rules that have an unknown field. Their stored form may be the one that deletes too much. Pure. */
+/** Leaves out the lifecycle rules that have an unknown field or lack a filter. Their stored form may be the one that deletes too much. Pure. */
+import type { Problem } from '../../../node/config/check.ts';
+import { checkScope } from '../../api/all-keys.ts';
+import type { BucketSpec } from '../../api/bucket.ts';
 import { within } from '../../api/unknown-fields.ts';
 import type { BucketPass } from './bucket-pass.ts';
 import { type CompleteSpec, defaultRuleId, type WantedSetting, wantedSettings } from './wanted-settings.ts';
 
 type Bucket = BucketPass['bucket'];
+type Rule = NonNullable<BucketSpec['lifecycle']>[number];
 
-/** The lifecycle rules without an unknown field. Each keeps the ID of its position. */
-export function acceptedRules({ spec: { lifecycle = [] }, unknown = [] }: Bucket): NonNullable<CompleteSpec['lifecycle']> {
-  return lifecycle
-    .map((rule, index) => ({ id: defaultRuleId(index), ...rule }))
-    .filter((_rule, index) => within(unknown, `spec.lifecycle[${index}]`).length === 0);
+/** A rule without an ID gets that of its position. */
+export function rulesWithIds({ lifecycle = [] }: BucketSpec): Rule[] {
+  return lifecycle.map((rule, index) => ({ id: defaultRuleId(index), ...rule }));
+}
+
+export function acceptedRules(bucket: Bucket): Rule[] {
+  return rulesWithIds(bucket.spec).filter((rule, index) => problemsOf(rule, index, bucket).length === 0);
+}
+
+/** Why the other rules are refused. */
+export function ruleProblems(bucket: Bucket): readonly Problem[] {
+  return rulesWithIds(bucket.spec).flatMap((rule, index) => problemsOf(rule, index, bucket));
+}
+
+/** Its other actions remove no current object. */
+export function expiresObjects({ status, expiration }: Rule): boolean {
+  return status !== 'Disabled' && (expiration?.days ?? expiration?.date) !== undefined;
+}
+
+function problemsOf(rule: Rule, index: number, { unknown = [] }: Bucket): readonly Problem[] {
+  const path = `spec.lifecycle[${index}]`;
+  const unknownFields = within(unknown, path);
+  if (unknownFields.length > 0) return unknownFields;
+  return checkScope(rule.filter, { path: `${path}.filter`, isLimited: hasFilter(rule) || !expiresObjects(rule) });
+}
+
+/** An empty prefix and a size of 0 are what templates make of unset values. */
+function hasFilter({ filter: { prefix = '', tags = {}, objectSizeGreaterThan = 0, objectSizeLessThan } }: Rule): boolean {
+  return prefix !== '' || Object.keys(tags).length > 0 || objectSizeGreaterThan > 0 || objectSizeLessThan !== undefined;
 }
 
 /** The settings of the completed spec, with only the accepted lifecycle rules. */

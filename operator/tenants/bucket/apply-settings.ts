@@ -1,20 +1,16 @@
-/**
- * Reconciles a setting of a bucket with its resource.
- *
- * The cluster normalizes a setting, so the desired and the stored document cannot be compared directly. Instead, the status keeps a hash of
- * both as of the last write: if the hash is unchanged, there is nothing to do. A hash of the stored document alone follows, which shows
- * whether it is still the resource's after the spec has changed.
- */
+/** Reconciles a setting of a bucket with its resource. */
 import { AwsError } from '../../../node/client/aws-client.ts';
 import { hasReason } from '../../../node/client/error-reasons.ts';
 import { describeUnknown, within } from '../../api/unknown-fields.ts';
-import { hashOf } from '../../desired/hash.ts';
 import { unless } from '../../kube/errors.ts';
 import { whyListed } from '../limits/listed.ts';
 import { hasCode, isTransient, type StorageClient } from '../storage-client.ts';
-import { type BucketPass, clientOf, removalWarning } from './bucket-pass.ts';
+import { ruleProblems, rulesWithIds } from './accepted-rules.ts';
+import { type BucketPass, clientOf, removalWarning, reversionEvent } from './bucket-pass.ts';
 import { complianceProblem } from './compliance-lock.ts';
 import { whyHeld } from './hold-settings.ts';
+import { isMarkOf, markOf, wasApplied } from './marks.ts';
+import { withoutRules } from './stored-rules.ts';
 import { isEmpty, type WantedSetting } from './wanted-settings.ts';
 
 export type SettingResult = {
@@ -27,16 +23,48 @@ export type SettingResult = {
   readonly message?: string;
 };
 
-/** A setting with an unknown field stays as it is, except that lifecycle rules are written without those that have one. */
+/** A setting with an unknown field stays as it is. */
 export async function applySetting(pass: BucketPass, setting: WantedSetting): Promise<SettingResult> {
   const { field } = setting;
   const { unknown = [], status } = pass.bucket;
+  if (field === 'lifecycle') return await applyLifecycle(pass, setting);
   const problem = describeUnknown(within(unknown, `spec.${field}`));
   if (problem === undefined) return await writeSetting(pass, setting);
-  if (field !== 'lifecycle') return { field, state: 'refused', mark: status.settings?.[field], message: problem };
-  const { mark, message } = await writeSetting(pass, setting);
+  return { field, state: 'refused', mark: status.settings?.[field], message: problem };
+}
+
+/** `setting` has only the accepted rules. */
+async function applyLifecycle(pass: BucketPass, setting: WantedSetting): Promise<SettingResult> {
+  const written = await writeSetting(pass, setting);
+  const isKept = written.state === 'refused' || written.state === 'held';
+  const mark = (isKept ? await stopUnfilteredRules(pass) : undefined) ?? written.mark;
+  const problem = describeUnknown(ruleProblems(pass.bucket));
+  if (problem === undefined) return { ...written, mark };
+  const { message } = written;
   const effect = message === undefined ? 'only the other rules are in effect' : `the previous rules are still in effect: ${message}`;
-  return { field, state: 'refused', mark, message: `${problem}; ${effect}` };
+  return { field: setting.field, state: 'refused', mark, message: `${problem}; ${effect}` };
+}
+
+/** While the previous rules stay, those that expire all objects without `allKeys` must not. Returns the new mark, if it removes any. */
+export function stopUnfilteredRules(pass: BucketPass): Promise<string | undefined> {
+  return unless([isRefusal], removeUnfilteredRules(pass));
+}
+
+async function removeUnfilteredRules(pass: BucketPass): Promise<string | undefined> {
+  const { bucket, name, storage } = pass;
+  const found = await readSetting(storage, name, 'lifecycle');
+  const isOwn = wasApplied(bucket.status.settings?.['lifecycle'], found);
+  const declared = rulesWithIds(bucket.spec);
+  const document = withoutRules(found, ({ id, expiresAll }) => {
+    const rule = declared.find((one) => one.id === id);
+    return expiresAll && (isOwn || rule !== undefined) && rule?.filter.allKeys !== true;
+  });
+  if (document === found) return undefined;
+  await sendSetting(pass, { parameter: 'lifecycle', document });
+  if (!isOwn) return undefined;
+  const mark = markOf(document, await readSetting(storage, name, 'lifecycle'));
+  pass.remember?.('lifecycle', mark);
+  return mark;
 }
 
 async function writeSetting(pass: BucketPass, setting: WantedSetting): Promise<SettingResult> {
@@ -60,40 +88,36 @@ async function writeSetting(pass: BucketPass, setting: WantedSetting): Promise<S
   }
 }
 
-/** Warns if that removes a setting which the resource never applied. `found` is the stored document. */
-async function replaceSetting(pass: BucketPass, { field, parameter, document }: WantedSetting, found: string): Promise<void> {
-  const mark = pass.bucket.status.settings?.[field];
-  const removesForeign = isEmpty(field, document) && !isEmpty(field, found) && !wasApplied(mark, found);
-  const method = document === '' ? 'DELETE' : 'PUT';
-  const written = clientOf(pass).s3({ method, path: `/${pass.name}`, query: parameter, body: document });
+/** Reports it if that removes a setting which the resource never applied, or omits. `found` is the stored document. */
+async function replaceSetting(pass: BucketPass, setting: WantedSetting, found: string): Promise<void> {
+  const { field, document } = setting;
+  const { spec, status } = pass.bucket;
+  const written = sendSetting(pass, setting);
   // A request that failed otherwise may have taken effect.
   const isRefused = await written.then(() => false, isRefusal);
-  if (removesForeign && !isRefused) pass.record(removalWarning(field));
+  if (!isRefused && isEmpty(field, document) && !isEmpty(field, found)) {
+    if (!wasApplied(status.settings?.[field], found)) pass.record(removalWarning(field));
+    else if (!(field in spec)) pass.record(reversionEvent(field, found));
+  }
   await written;
 }
 
+export function sendSetting(pass: BucketPass, { parameter, document }: Omit<WantedSetting, 'field'>): Promise<string> {
+  return clientOf(pass).s3({ method: document === '' ? 'DELETE' : 'PUT', path: `/${pass.name}`, query: parameter, body: document });
+}
+
 /** A write that leaves the mark as it was has ended a drift. */
-export function noteWritten({ bucket, record }: BucketPass, { field, document }: WantedSetting, stored: string): SettingResult {
+export function noteWritten({ bucket, record, remember }: BucketPass, { field, document }: WantedSetting, stored: string): SettingResult {
   const message = `spec.${field} was changed outside this resource and has been restored`;
   if (isMarkOf(bucket.status.settings?.[field], document, stored)) record({ type: 'Normal', reason: 'SettingRestored', message });
-  return { field, state: 'applied', mark: markOf(document, stored) };
+  const mark = markOf(document, stored);
+  remember?.(field, mark);
+  return { field, state: 'applied', mark };
 }
 
-const isRefusal = (error: unknown): error is AwsError => error instanceof AwsError && !isTransient(error) && error.code !== 'NoSuchBucket';
+export const isRefusal = (error: unknown): error is AwsError =>
+  error instanceof AwsError && !isTransient(error) && error.code !== 'NoSuchBucket';
 const isUnset = (error: unknown): boolean => error instanceof AwsError && error.status === 404 && error.code !== 'NoSuchBucket';
-const driftHash = (document: string, found: string): string => hashOf([document, found]).slice(0, 16);
-
-export const markOf = (document: string, found: string): string => `${driftHash(document, found)}.${driftHash('', found)}`;
-
-/** With an empty `document`: whether the mark is that of a deletion, and the setting has not changed since. */
-export function isMarkOf(mark: string | undefined, document: string, found: string): boolean {
-  return mark?.startsWith(driftHash(document, found)) === true;
-}
-
-export function wasApplied(mark: string | undefined, found: string): boolean {
-  // A mark that release 0.4.0 stored has no second hash.
-  return mark !== undefined && (mark.includes('.') ? mark.endsWith(driftHash('', found)) : !isMarkOf(mark, '', ''));
-}
 
 /** Undefined if a bucket policy denies this read, as it can even to the root user. */
 export function readIfAllowed({ storage, name }: BucketPass, parameter: string): Promise<string | undefined> {

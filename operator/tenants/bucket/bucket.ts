@@ -2,16 +2,18 @@
 import { AwsError } from '../../../node/client/aws-client.ts';
 import { type BucketStatus, MAX_PENDING_PRINCIPALS } from '../../api/bucket.ts';
 import { type Finding, no, yes } from '../../plan/conditions.ts';
+import type { BucketGoal } from '../access/bucket-goal.ts';
 import type { Converged } from '../access/converge.ts';
 import { isApplyingConfig } from '../find-cluster.ts';
 import type { Outcome } from '../members.ts';
 import { acceptedSettings } from './accepted-rules.ts';
-import { applySetting, markOf, noteWritten, type SettingResult } from './apply-settings.ts';
+import { applySetting, noteWritten, type SettingResult } from './apply-settings.ts';
 import type { BucketPass } from './bucket-pass.ts';
 import { claimBucket } from './claim-bucket.ts';
 import { applyLink, type LinkOutcome } from './link.ts';
 import { recordManaged } from './managed-settings.ts';
-import { completeSpec, describeRetained, findRetained } from './omitted-settings.ts';
+import { markOf, wasApplied } from './marks.ts';
+import { completeSpec, describeForeign, describeRetained, findLeftovers, type Leftovers, replacementWarnings } from './omitted-settings.ts';
 import type { WantedSetting } from './wanted-settings.ts';
 
 /** The pass that holds a setting back may also have changed the link that was in its way. */
@@ -29,10 +31,11 @@ export async function beginBucket(pass: BucketPass): Promise<BegunBucket> {
   const conflict = await claimBucket(pass);
   if (conflict !== undefined) {
     // What the resource has applied stays, or a later spec could not end those settings or the link.
-    const status = { endpoint: pass.cluster?.status?.endpoints?.s3, settings: bucket.status.settings, remote: bucket.status.remote };
+    const { settings, remote, deniedUsers } = bucket.status;
+    const status = { endpoint: pass.cluster?.status?.endpoints?.s3, settings, remote, deniedUsers };
     return { isClaimed: false, finish: async () => ({ ready: conflict, isStalled: true, status }) };
   }
-  const wanted = acceptedSettings(await completeSpec(pass), bucket);
+  let wanted = acceptedSettings(await completeSpec(pass), bucket);
   const results = new Map<string, SettingResult>();
   // A rejected setting does not prevent the others from being written.
   const write = async (isMeant: (field: string) => boolean): Promise<void> => {
@@ -46,10 +49,13 @@ export async function beginBucket(pass: BucketPass): Promise<BegunBucket> {
     const refused = [...results.values()].filter(isRefused).map(({ field }) => field);
     if (converged === undefined) await write((field) => field === 'policy');
     const planned = converged === undefined ? [] : plannedPolicy(pass, converged, wanted);
-    // The previous policy may have denied them.
-    if (converged === undefined || hasWritten(converged, name)) await write((field) => refused.includes(field));
-    const expected = converged?.plan.buckets.get(name)?.expected ?? [];
-    return await finishBucket(pass, { results: [...results.values(), ...planned], expected }, unlinked);
+    if (converged === undefined || hasWritten(converged, name)) {
+      // The previous policy may have denied these writes, or hidden the settings to revert.
+      wanted = acceptedSettings(await completeSpec(pass), bucket);
+      await write((field) => refused.includes(field) || (field !== 'policy' && !results.has(field)));
+    }
+    const { expected = [], denied } = converged?.plan.buckets.get(name) ?? {};
+    return await finishBucket(pass, { results: [...results.values(), ...planned], expected, denied }, unlinked);
   };
   return { isClaimed: true, finish };
 }
@@ -70,8 +76,9 @@ function plannedPolicy(pass: BucketPass, converged: Converged, wanted: readonly 
   const setting = wanted.find(({ field }) => field === 'policy');
   const current = markOf(setting?.document ?? '', found ?? '');
   if (goal.problem !== undefined) {
-    // The Deny statements that were added are the resource's too.
-    const mark = isWritten && found !== undefined ? current : pass.bucket.status.settings?.['policy'];
+    // With the Deny statements that were added, the resource's previous policy is still its own.
+    const previous = pass.bucket.status.settings?.['policy'];
+    const mark = goal.isOwn === true && !wasApplied(previous, found ?? '') ? current : previous;
     return [{ field: 'policy', state: goal.isRestricted === true ? 'restricted' : 'refused', mark, message: goal.problem }];
   }
   if (setting === undefined) return [];
@@ -79,11 +86,11 @@ function plannedPolicy(pass: BucketPass, converged: Converged, wanted: readonly 
 }
 
 /** `expected`: the principals of the policy that do not exist. */
-type Progress = { readonly results: readonly SettingResult[]; readonly expected: readonly string[] };
+type Progress = { readonly results: readonly SettingResult[]; readonly expected: readonly string[]; readonly denied: BucketGoal['denied'] };
 
 async function finishBucket(
   pass: BucketPass,
-  { results: all, expected }: Progress,
+  { results: all, expected, denied }: Progress,
   unlinked?: LinkOutcome,
 ): Promise<Outcome<BucketStatus>> {
   const { bucket } = pass;
@@ -91,20 +98,23 @@ async function finishBucket(
   // A namespace omits a setting in order to leave it to an administrator.
   const enforced = all.filter(({ field, state }) => state === 'restricted' && !(field in bucket.spec)).map(({ field }) => field);
   const results = all.filter(({ field }) => !enforced.includes(field));
+  const leftovers = await findLeftovers(pass);
+  const { foreign } = leftovers;
   // Object Lock implies versioning.
-  const retained = (await findRetained(pass)).filter((field) => !enforced.includes(field === 'versioning' ? 'objectLock' : field));
+  const retained = leftovers.retained.filter((field) => !enforced.includes(field === 'versioning' ? 'objectLock' : field));
   const outdated = [...retained, ...results.filter(({ state }) => state !== 'applied').map(({ field }) => field)];
   const hasUnwantedRules = ('lifecycle' in settings || bucket.spec.lifecycle === undefined) && outdated.includes('lifecycle');
   const link = unlinked ?? (await applyLink(pass, hasUnwantedRules));
   const managed = all.filter(({ state }) => state === 'applied' || state === 'restricted').map(({ field }) => field);
   await recordManaged(pass, link.isEnforced === true ? [...managed, 'remote'] : managed);
   warnOfNewPending(pass, expected);
-  return outcomeOf(pass, { results, expected, enforced, retained, link });
+  for (const warning of replacementWarnings(bucket, foreign)) pass.record(warning);
+  return outcomeOf(pass, { results, expected, denied, enforced, retained, foreign, link });
 }
 
 const pendingOf = (expected: readonly string[]): string[] => expected.slice(0, MAX_PENDING_PRINCIPALS);
 
-/** A misspelled name lifts a Deny or ends an Allow, and leaves the bucket ready. */
+/** A misspelled name ends an Allow, and leaves the bucket ready. */
 function warnOfNewPending({ bucket, record }: BucketPass, expected: readonly string[]): void {
   const { pendingPrincipals = [] } = bucket.status;
   const added = pendingOf(expected).filter((arn) => !pendingPrincipals.includes(arn));
@@ -114,7 +124,8 @@ function warnOfNewPending({ bucket, record }: BucketPass, expected: readonly str
 }
 
 function outcomeOf({ bucket, name, cluster }: BucketPass, shortfalls: Shortfalls): Outcome<BucketStatus> {
-  const { results, expected, retained, link } = shortfalls;
+  const { results, expected, denied, retained, link } = shortfalls;
+  const deniedUsers = denied?.known ?? bucket.status.deniedUsers ?? [];
   const pending = pendingOf(expected);
   const marks = [...retained.map((field) => ({ field, mark: bucket.status.settings?.[field] })), ...results];
   const ready = readiness(name, shortfalls);
@@ -130,22 +141,27 @@ function outcomeOf({ bucket, name, cluster }: BucketPass, shortfalls: Shortfalls
       endpoint: cluster?.status?.endpoints?.s3,
       settings: Object.fromEntries(marks.flatMap(({ field, mark }) => (mark === undefined ? [] : [[field, mark]]))),
       pendingPrincipals: pending.length > 0 ? pending : undefined,
+      deniedUsers: deniedUsers.length > 0 ? [...deniedUsers] : undefined,
       remote: link.status,
     },
   };
 }
 
-type Shortfalls = Progress & Readonly<Record<'enforced' | 'retained', readonly string[]>> & { readonly link: LinkOutcome };
+type Shortfalls = Progress & Leftovers & { readonly enforced: readonly string[]; readonly link: LinkOutcome };
 
-function readiness(name: string, { results, enforced, retained, expected, link: { waitsFor } }: Shortfalls): Finding {
+function readiness(name: string, { results, enforced, retained, foreign, expected, denied, link: { waitsFor } }: Shortfalls): Finding {
   const unapplied = results.filter(({ state }) => state !== 'applied').map(({ field, message }) => `spec.${field}: ${message}`);
   const pending = expected.length === 0 ? [] : [`spec.policy names users who do not exist yet: ${expected.join(', ')}`];
-  const message = [...unapplied, ...(waitsFor ? [waitsFor.message] : []), ...describeRetained(retained), ...pending].join('; ');
+  const held = denied?.unknown.length
+    ? [`no grant to the bucket grows until these users of a Deny exist: ${denied.unknown.join(', ')}`]
+    : [];
+  const message = [...unapplied, ...(waitsFor ? [waitsFor.message] : []), ...describeRetained(retained), ...held, ...pending].join('; ');
   if (results.some(isRefused)) return no('SettingRefused', message);
   if (waitsFor !== undefined) return no(waitsFor.reason, message);
   if (unapplied.length > 0) return no('SettingHeld', message);
+  if (held.length > 0) return no('DeniedUserNotFound', message);
   // All that the spec says is applied, and programs wait for that.
   if (retained.length > 0) return yes('InForce', message);
   const exceptions = enforced.length === 0 ? '' : `, apart from an administrator's ${enforced.join(', ')}`;
-  return yes('InForce', [`bucket ${name} matches the spec${exceptions}`, ...pending].join('; '));
+  return yes('InForce', [`bucket ${name} matches the spec${exceptions}`, ...describeForeign(foreign), ...pending].join('; '));
 }

@@ -8,7 +8,7 @@ import { readLink } from '../../../node/client/link-requests.ts';
 import { imports, type Link, targetOf } from '../../../node/text/link-options.ts';
 import { linkOf } from '../../api/bucket-rules.ts';
 import { NoAnswer } from '../storage-client.ts';
-import { acceptedRules } from './accepted-rules.ts';
+import { acceptedRules, expiresObjects } from './accepted-rules.ts';
 import type { BucketPass } from './bucket-pass.ts';
 import { deletesMore, linkProblems, sender } from './link.ts';
 import type { WantedSetting } from './wanted-settings.ts';
@@ -16,7 +16,7 @@ import type { WantedSetting } from './wanted-settings.ts';
 /** Why a changed setting must not be written yet, if so. `found` is the stored document. */
 export async function whyHeld(pass: BucketPass, { field, document }: WantedSetting, found: string): Promise<string | undefined> {
   const { spec, status } = pass.bucket;
-  const expires = field === 'lifecycle' && expiresObjects(pass.bucket);
+  const expires = field === 'lifecycle' && acceptedRules(pass.bucket).some(expiresObjects);
   // An eviction loses no data, so it may go on under a link that only an administrator manages. A higher quota makes room for a warm-up.
   const evicts = field === 'quota' && (spec.remote ?? status.remote) !== undefined && lowersQuota(document, found);
   if (!expires && !evicts) return undefined;
@@ -24,7 +24,7 @@ export async function whyHeld(pass: BucketPass, { field, document }: WantedSetti
   try {
     const link = (await readLink(sender(pass), pass.name))?.link;
     if (link === undefined) return undefined;
-    const declared = spec.remote === undefined || linkProblems(pass.bucket) !== '' ? undefined : linkOf(spec.remote);
+    const declared = spec.remote === undefined || linkProblems(pass.bucket, link) !== '' ? undefined : linkOf(spec.remote);
     const wanted = declared && targetOf(declared) === targetOf(link) ? declared : undefined;
     // Nodes check a change to WriteBack against the installed rules.
     const doesHarm = expires ? deletesMore(link, wanted) : evictsMore(link, wanted);
@@ -37,13 +37,6 @@ export async function whyHeld(pass: BucketPass, { field, document }: WantedSetti
 }
 
 const evictsMore = (link: Link, other: Link | undefined): boolean => imports(link) && !(other !== undefined && imports(other));
-
-/** The other actions of a rule remove nothing that a remote has. */
-function expiresObjects(bucket: BucketPass['bucket']): boolean {
-  return acceptedRules(bucket).some(
-    ({ status, expiration }) => status !== 'Disabled' && (expiration?.days ?? expiration?.date) !== undefined,
-  );
-}
 
 const limitIn = (quota: string, name: string): number => numberIn(parseResponse(quota), name) || Number.POSITIVE_INFINITY;
 

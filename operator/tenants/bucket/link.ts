@@ -10,9 +10,10 @@ import { AwsError } from '../../../node/client/aws-client.ts';
 import { hasReason } from '../../../node/client/error-reasons.ts';
 import type { LinkedBucket, LinkOperation, Send } from '../../../node/client/link-requests.ts';
 import { putLinkRequest, readLink, sendStep } from '../../../node/client/link-requests.ts';
-import { describeProblem } from '../../../node/config/check.ts';
+import { describeProblem, type Problem } from '../../../node/config/check.ts';
 import { FORMER_UPLOAD_LAST, imports, type Link, optionsOf, targetOf, uploads, withStoredGuard } from '../../../node/text/link-options.ts';
 import { formatTimestamp } from '../../../node/text/time.ts';
+import { checkScope } from '../../api/all-keys.ts';
 import type { LinkSpec, LinkStatus } from '../../api/bucket.ts';
 import { checkLinkSpec, linkOf } from '../../api/bucket-rules.ts';
 import { describeUnknown, within } from '../../api/unknown-fields.ts';
@@ -58,12 +59,12 @@ export const NEEDS_PERSON: readonly string[] = ['Stuck', 'Denied', 'Suspended', 
 export async function applyLink(pass: BucketPass, hasUnwantedRules: boolean): Promise<LinkOutcome> {
   const { bucket, name } = pass;
   const { spec, status } = bucket;
-  const problems = linkProblems(bucket);
   const removesAny = spec.remote === undefined && spec.omittedSettings === 'Remove' && spec.cache === undefined;
   if (spec.remote === undefined && status.remote === undefined && !removesAny) return {};
   let known = status.remote;
   try {
     const found = await readLink(sender(pass), name);
+    const problems = linkProblems(bucket, found?.link);
     const wanted = spec.remote === undefined || problems !== '' ? undefined : wantedLink(spec.remote, found);
     // A link that the resource never applied enters the status only once its unlink has begun, or it would pass for the resource's.
     const ownTargets = [status.remote?.target, wanted && targetOf(wanted)];
@@ -92,15 +93,28 @@ async function writeLink(pass: BucketPass, wanted: Link): Promise<LinkedBucket> 
 }
 
 /** What is wrong with `spec.remote`; empty if nothing is. */
-export function linkProblems({ spec, unknown = [] }: BucketPass['bucket']): string {
-  return describeUnknown(within(unknown, 'spec.remote')) ?? checkLinkSpec(spec).map(describeProblem).join('; ');
+export function linkProblems({ spec, unknown = [] }: BucketPass['bucket'], stored: Link | undefined): string {
+  const invalid = checkLinkSpec(spec);
+  const problems = spec.remote === undefined || invalid.length > 0 ? invalid : checkScopes(spec.remote, stored);
+  return describeUnknown(within(unknown, 'spec.remote')) ?? problems.map(describeProblem).join('; ');
+}
+
+/** What the bucket's link has already needs no `allKeys`. Unlike a status, the link outlasts a restore of the resource. */
+function checkScopes(spec: LinkSpec, stored: Link | undefined): readonly Problem[] {
+  const link = linkOf(spec);
+  const existing = stored !== undefined && targetOf(stored) === targetOf(link) ? stored : undefined;
+  const ofRules = (spec.remoteExpirations ?? []).flatMap((rule, index) => {
+    const exists = existing?.remoteExpirations.some(({ prefix, seconds }) => prefix === '' && seconds === rule.days * 86_400) === true;
+    return checkScope(rule, { path: `spec.remote.remoteExpirations[${index}]`, isLimited: Boolean(rule.prefix) || exists });
+  });
+  return [...checkScope(spec, { path: 'spec.remote', isLimited: link.prefix !== '' || existing !== undefined }), ...ofRules];
 }
 
 type LinkChange = { readonly wanted: Link; readonly stored: Link | undefined; readonly hasUnwantedRules: boolean };
 
 function findConflict({ bucket, name }: BucketPass, { wanted, stored, hasUnwantedRules }: LinkChange): Finding | undefined {
   const target = targetOf(stored ?? wanted);
-  const own = `remove spec.remote first${bucket.spec.omittedSettings === 'Keep' ? ', with spec.omittedSettings set to Warn' : ''}`;
+  const own = `remove spec.remote first${bucket.spec.omittedSettings === 'Keep' ? ', with spec.omittedSettings set to Revert' : ''}`;
   const remedy = target === bucket.status.remote?.target ? own : `ask an administrator to run 'openlake remote unlink ${name}'`;
   if (target !== targetOf(wanted)) return no('SettingRefused', `spec.remote: the bucket is linked to ${target}: ${remedy}`);
   const held = 'spec.remote: held back until spec.lifecycle is applied, because the earlier rules could delete objects at the remote';

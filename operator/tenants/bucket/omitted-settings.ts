@@ -1,11 +1,12 @@
-/** What becomes of the settings that a bucket's spec omits, by `spec.omittedSettings`, and of all of them when its resource is deleted. */
+/** What becomes of the settings that a bucket's spec omits, by `spec.omittedSettings`. The access plan removes the policy. */
 import type { PlannedEvent } from '../../plan/actions.ts';
 import type { Step } from '../access/state.ts';
 import type { Bucket } from '../members.ts';
 import { policyText } from '../policy-text.ts';
-import { isMarkOf, readIfAllowed, wasApplied } from './apply-settings.ts';
-import { type BucketPass, removalWarning } from './bucket-pass.ts';
-import { type CompleteSpec, PARAMETERS, wantedSettings } from './wanted-settings.ts';
+import { readIfAllowed } from './apply-settings.ts';
+import { type BucketPass, removalWarning, reversionEvent } from './bucket-pass.ts';
+import { hasOutline, isMarkOf, recordsValue, wasApplied } from './marks.ts';
+import { type CompleteSpec, isEmpty, PARAMETERS, wantedSettings } from './wanted-settings.ts';
 
 /** S3 cannot disable these again. */
 const REMEDIES: Readonly<Record<string, string>> = {
@@ -13,72 +14,102 @@ const REMEDIES: Readonly<Record<string, string>> = {
   versioning: 'versioning cannot be disabled: set the field to Enabled or Suspended',
 };
 
-/** With `Remove`, an omitted setting is the same as an empty one. */
+/** The values that remove a setting. That of `objectLock` removes the default retention, but would enable a missing Object Lock. */
+const EMPTY = { objectLock: {}, encryption: {}, quota: {}, rateLimit: {}, etag: 'none', lifecycle: [], cors: [], tags: {} } as const;
+
+/** They expose or delete objects, so the status names them also if they are not the resource's. */
+const HAZARDS: readonly string[] = ['lifecycle', 'policy'];
+
+/** Whether an omitted setting is removed if the resource has applied it. */
+export function isReverted(field: string, { spec, status, generation }: BucketPass['bucket']): boolean {
+  if (field in spec || (spec.omittedSettings ?? 'Revert') !== 'Revert') return false;
+  // Ending these rules harms no object and no request.
+  if (field === 'lifecycle') return true;
+  // Clients may depend on a setting that release 0.6.0 has left in effect, so it outlasts the upgrade, until the spec changes.
+  return hasOutline(status.settings?.[field]) || status.observedGeneration !== generation || spec.omittedSettings === 'Revert';
+}
+
+/** The spec with an empty value for each omitted setting that is to be removed. */
 export async function completeSpec(pass: BucketPass): Promise<CompleteSpec> {
   const { spec } = pass.bucket;
-  if (spec.omittedSettings !== 'Remove') return spec;
+  if (spec.omittedSettings !== 'Remove') return { ...(await revertedValues(pass)), ...spec };
   const common = { encryption: {}, rateLimit: {}, cors: [], tags: {}, policy: {} };
   if (spec.cache !== undefined) return { ...common, ...spec };
-  // An empty value would enable Object Lock. Where it is enabled, that removes the default retention.
   const isLocked = spec.objectLock === undefined && Boolean(await readIfAllowed(pass, PARAMETERS.objectLock));
   return { ...common, quota: {}, lifecycle: [], etag: 'none', ...(isLocked && { objectLock: {} }), ...spec };
 }
 
-/** The omitted fields whose settings are still in effect, although the resource does not ask to keep them. */
-export async function findRetained(pass: BucketPass): Promise<readonly string[]> {
-  const { spec, status } = pass.bucket;
-  const marks = status.settings ?? {};
-  if (spec.omittedSettings === 'Keep') return [];
-  const declared = wantedSettings(spec).map(({ field }) => field);
-  const irreversible = spec.cache === undefined ? Object.keys(REMEDIES) : [];
-  const suspects = spec.omittedSettings === 'Remove' ? irreversible : Object.keys(marks);
-  const retained: string[] = [];
+async function revertedValues(pass: BucketPass): Promise<Partial<CompleteSpec>> {
+  const { bucket } = pass;
+  const values: Record<string, unknown> = {};
   for (const [field, parameter] of Object.entries(PARAMETERS)) {
-    if (declared.includes(field) || !suspects.includes(field)) continue;
-    const found = await readIfAllowed(pass, parameter);
-    // If a policy hides the setting, only the status can tell.
-    const isRetained = found === undefined ? field in marks : isStillSet(field, { found, mark: marks[field] });
-    if (isRetained) retained.push(field);
+    const mark = bucket.status.settings?.[field];
+    if (!(field in EMPTY) || !recordsValue(mark) || !isReverted(field, bucket)) continue;
+    const found = (await readIfAllowed(pass, parameter)) ?? '';
+    if (!isEmpty(field, found) && wasApplied(mark, found)) values[field] = EMPTY[field as keyof typeof EMPTY];
   }
-  return retained;
+  return values;
 }
 
-function isStillSet(field: string, { found, mark }: { readonly found: string; readonly mark: string | undefined }): boolean {
-  if (found === '') return false;
-  if (field === 'versioning') return found.includes('<Status>');
-  // An administrator's limit has replaced the resource's.
-  if (field === 'rateLimit' && !wasApplied(mark, found)) return false;
-  // A bucket without an ETag setting reports the default one.
-  return !isMarkOf(mark, '', found);
+/** Omitted fields whose settings are in effect. `retained`: the resource has applied them. `foreign`: somebody else has. */
+export type Leftovers = Readonly<Record<'retained' | 'foreign', readonly string[]>>;
+
+export async function findLeftovers(pass: BucketPass): Promise<Leftovers> {
+  const { spec, status } = pass.bucket;
+  const marks = status.settings ?? {};
+  const leftovers = { retained: [] as string[], foreign: [] as string[] };
+  if (spec.omittedSettings === 'Keep') return leftovers;
+  const declared = wantedSettings(spec).map(({ field }) => field);
+  const [irreversible, hazards] = spec.cache === undefined ? [Object.keys(REMEDIES), HAZARDS] : [[], ['policy']];
+  const suspects = spec.omittedSettings === 'Remove' ? irreversible : [...Object.keys(marks), ...hazards];
+  for (const [field, parameter] of Object.entries(PARAMETERS)) {
+    if (declared.includes(field) || !suspects.includes(field)) continue;
+    const kind = judgeLeftover(field, { found: await readIfAllowed(pass, parameter), mark: marks[field] });
+    if (kind !== undefined) leftovers[kind].push(field);
+  }
+  return leftovers;
+}
+
+type Found = Readonly<Record<'found' | 'mark', string | undefined>>;
+
+function judgeLeftover(field: string, { found, mark }: Found): keyof Leftovers | undefined {
+  // If a policy hides the setting, only the status can tell.
+  if (found === undefined) return recordsValue(mark) ? 'retained' : undefined;
+  if (field === 'versioning') return found.includes('<Status>') ? 'retained' : undefined;
+  if (field === 'objectLock') return found === '' ? undefined : 'retained';
+  if (isEmpty(field, found) || isMarkOf(mark, '', found)) return undefined;
+  return wasApplied(mark, found) ? 'retained' : 'foreign';
 }
 
 export function describeRetained(fields: readonly string[]): readonly string[] {
   // Object Lock implies versioning.
   const named = fields.filter((field) => field !== 'versioning' || !fields.includes('objectLock'));
   return named.map((field) => {
-    const remedy = REMEDIES[field] ?? 'the setting is still in effect: restore the field, or set spec.omittedSettings to Remove or Keep';
+    const remedy = REMEDIES[field] ?? 'the setting is still in effect: restore the field, or set spec.omittedSettings to Revert or Keep';
     return `spec.${field} is omitted, but ${remedy}`;
   });
 }
 
-/** `steps`: those of the access plan that were applied to its bucket. */
-export function policyWarnings({ spec, status }: Bucket, steps: readonly Step[]): readonly PlannedEvent[] {
-  const writes = steps.filter((step) => 'document' in step);
-  const isRemoved = writes.at(-1)?.document === '' && policyText(spec.policy) === '';
-  return isRemoved && !wasApplied(status.settings?.['policy'], writes[0]?.previous ?? '') ? [removalWarning('policy')] : [];
+export function describeForeign(fields: readonly string[]): readonly string[] {
+  const named = fields.filter((field) => HAZARDS.includes(field));
+  return named.map((field) => `the bucket has a ${field} setting that this resource has not applied`);
 }
 
-/** Names the fields of a deleted resource that go on exposing, deleting or transferring the objects of its retained bucket. */
-export function retentionWarnings({ spec, status }: Bucket): readonly PlannedEvent[] {
-  // The status also has settings that left the spec, but not the bucket.
-  const isApplied = (field: string): boolean => status.settings?.[field] !== undefined && !isMarkOf(status.settings[field], '', '');
-  const fields = [
-    ((spec.lifecycle ?? []).length > 0 || isApplied('lifecycle')) && 'lifecycle',
-    (policyText(spec.policy) !== '' || isApplied('policy')) && 'policy',
-    (spec.remote ?? status.remote) !== undefined && 'remote',
-  ].filter((field) => field !== false);
-  if (fields.length === 0 || status.bucketName === undefined || spec.deletionPolicy === 'Delete') return [];
-  const remedy = 'apply the resource without them and with spec.omittedSettings: Remove, and then delete it';
-  const message = `bucket ${status.bucketName} is retained with these settings in effect: ${fields.join(', ')}. To remove them, ${remedy}`;
-  return [{ type: 'Warning', reason: 'BucketRetained', message }];
+/** For those of the `foreign` settings that have replaced the resource's. */
+export function replacementWarnings({ status }: BucketPass['bucket'], foreign: readonly string[]): readonly PlannedEvent[] {
+  const replaced = foreign.filter((field) => recordsValue(status.settings?.[field]));
+  return replaced.map((field) => {
+    const message = `spec.${field} is omitted, but the setting stays, because it was changed outside this resource`;
+    return { type: 'Warning', reason: 'SettingRetained', message };
+  });
+}
+
+/** `steps`: those of the access plan that were applied to its bucket. */
+export function policyEvents({ spec, status, isDeleted }: Bucket, steps: readonly Step[]): readonly PlannedEvent[] {
+  const writes = steps.filter((step) => 'document' in step);
+  const previous = writes[0]?.previous ?? '';
+  if (isDeleted || writes.at(-1)?.document !== '' || policyText(spec.policy) !== '') return [];
+  const removesAny = spec.omittedSettings === 'Remove' || spec.policy !== undefined;
+  if (removesAny && !wasApplied(status.settings?.['policy'], previous)) return [removalWarning('policy')];
+  return spec.policy === undefined ? [reversionEvent('policy', previous)] : [];
 }

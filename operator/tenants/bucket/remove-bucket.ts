@@ -9,7 +9,6 @@ import { hasCode } from '../storage-client.ts';
 import { type BucketPass, clientOf } from './bucket-pass.ts';
 import { findOwner } from './claim-bucket.ts';
 import { NEEDS_PERSON, sender, step } from './link.ts';
-import { releaseManaged } from './managed-settings.ts';
 
 /** These states take precedence over Diverged, and Denied includes a remote bucket that no longer exists. */
 const UNCONFIRMED: readonly string[] = ['Unavailable', 'Denied', 'Suspended'];
@@ -19,7 +18,6 @@ const TO_KEEP = 'set spec.deletionPolicy to Retain';
 export async function removeBucket(pass: BucketPass): Promise<Outcome | undefined> {
   const { bucket, name, storage, record } = pass;
   if (pass.rival !== undefined || (await findOwner(storage, name))?.namespace !== bucket.namespace) return undefined;
-  await releaseManaged(storage, { ...bucket, storedName: name });
   try {
     await clientOf(pass).s3({ method: 'DELETE', path: `/${name}` });
     record({ type: 'Normal', reason: 'BucketDeleted', message: `deleted the empty bucket ${name}` });

@@ -77,7 +77,7 @@ for (const [remote, secrets, message] of [
 }
 
 test('without its Secret a remote keeps its keys and their endpoint, but not a withdrawn rule', () => {
-  const before = passWith([{ ...origin, allow: [{ namespace: 'vision', bucket: 'corp' }] }], { origin: KEYS });
+  const before = passWith([{ ...origin, allow: [{ namespace: 'vision', bucket: 'corp', allKeys: true }] }], { origin: KEYS });
   const lost = passWith([{ ...origin, endpoint: 'https://other.example.com' }], {}, before);
   assert.deepEqual(remotesOf(lost), [RENDERED]);
   assert.match(conditionText(lost.status, 'RemotesValid'), /remote origin keeps its previous settings/);

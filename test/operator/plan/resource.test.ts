@@ -24,7 +24,7 @@ test('a rule of a remote that has an unknown field allows nothing, and the other
 test("a rule of a remote allows nothing if the cluster's annotation shows that kubectl has removed a null from it", () => {
   const allow = [
     { namespace: 'vision', bucket: 'corp', prefix: null },
-    { namespace: 'speech', bucket: 'corp' },
+    { namespace: 'speech', bucket: 'corp', prefix: 'speech/' },
   ];
   const { spec, metadata } = appliedWithKubectl({
     remotes: [{ name: 'origin', provider: 'AWS', credentials: { anonymous: true }, allow }],

@@ -101,7 +101,10 @@ function commit(model: AccessModel, spec: Spec, stepsUntilCrash: number, place: 
   });
   const wanted: Wanted = {
     home: 'home',
-    buckets: BUCKETS.map((bucket) => wantedBucket(bucket, policyOf(...(spec.policies[bucket] ?? [])))),
+    buckets: BUCKETS.map((bucket) => ({
+      ...wantedBucket(bucket, policyOf(...(spec.policies[bucket] ?? []))),
+      deniedUsers: USERS.map(arnOf),
+    })),
     users: spec.users,
   };
   const fail = (what: string, request: Request, step?: object): never =>

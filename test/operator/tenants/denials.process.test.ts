@@ -205,7 +205,7 @@ describe('denials', { concurrency: true }, () => {
       { ...DENIAL, Principal: { AWS: barred }, Resource },
     ];
     const pending = (): unknown => (tenants.kube.store.get(shared)?.status as BucketStatus | undefined)?.pendingPrincipals;
-    await tenants.apply(shared, { policy: { Statement } });
+    await tenants.apply(shared, { policy: { Statement } }, 'DeniedUserNotFound');
     assert.deepEqual(pending(), [reader, impostor, barred]);
     tenants.kube.store.put(user('team', 'impostor'), {
       metadata: { namespace: 'team', name: 'impostor' },
@@ -284,16 +284,16 @@ describe('denials', { concurrency: true }, () => {
     assert.equal(await mayList(tenants.clientOf(job), 'raised'), false);
   });
 
-  test('a policy that took effect despite a pruned user is reported once it is omitted', async () => {
+  test('a policy that took effect despite a pruned user is reverted', async () => {
     const [job, restored] = [user('team', 'gone'), bucket('team', 'unmarked')];
     const { arn: AWS } = await tenants.apply(job, {});
     const policy = policyOf({ ...DENIAL, Principal: { AWS }, Resource: 'arn:aws:s3:::unmarked' });
     await tenants.apply(restored, { policy });
     for (const one of [restored, job]) tenants.kube.store.remove(one);
     await eventually(() => [restored, job].every((one) => tenants.kube.store.get(one) === undefined));
-    await tenants.apply(restored, { policy });
-    const { conditions } = await tenants.apply(restored, {});
-    assert.match(conditions?.[1]?.message ?? '', /^spec.policy is omitted/);
+    await tenants.apply(restored, { policy }, 'DeniedUserNotFound');
+    await tenants.apply(restored, {});
+    assert.equal(await tenants.storage.s3({ method: 'GET', path: '/unmarked', query: 'policy' }).catch(() => ''), '');
   });
 });
 
@@ -318,7 +318,7 @@ describe('a commit that waits for the cluster', () => {
     await tenants.apply(mistaken, naming('mistaken', ['misspelled', 'first']), 'ClusterNotReady');
     tenants.allow('All');
     await tenants.waitFor(complete, 'InForce');
-    const { conditions } = await tenants.waitFor(mistaken, 'InForce');
+    const { conditions } = await tenants.waitFor(mistaken, 'DeniedUserNotFound');
     assert.match(conditions?.[0]?.message ?? '', /do not exist yet: \S+team.misspelled$/);
     assert.deepEqual(
       tenants.events.filter((event) => event.startsWith('SettingRefused')),

@@ -8,6 +8,7 @@ import { type Origin, startOrigin } from './origin.ts';
 import { bucket, HOME, mayList, type RunningTenants, runTenants, user } from './running-tenants.ts';
 
 const REMOVE = { omittedSettings: 'Remove' };
+const WARN = { omittedSettings: 'Warn' };
 const SECRETS = '/api/v1/namespaces/team/secrets';
 const READER = { buckets: [{ name: 'data', access: 'ReadOnly' }] };
 const RETENTION =
@@ -31,7 +32,7 @@ describe('going back', { concurrency: true }, () => {
   });
   after(() => Promise.all([tenants, origin].map((running) => running?.[Symbol.asyncDispose]())));
 
-  for (const omittedSettings of ['Remove', 'Warn', 'Keep'])
+  for (const omittedSettings of ['Revert', 'Remove', 'Warn', 'Keep'])
     test(`only Keep leaves a link that has left the spec: ${omittedSettings}`, async () => {
       const name = `link-${omittedSettings.toLowerCase()}`;
       await tenants.apply(bucket('team', name), { omittedSettings, ...linkTo(name) });
@@ -43,19 +44,23 @@ describe('going back', { concurrency: true }, () => {
     test(`a link that deletes waits for the end of lifecycle rules that have left the spec: ${name}`, async () => {
       const swapped = bucket('team', name);
       const remote = { name: 'origin', bucket: 'corp', prefix: name, ...deleting };
-      await tenants.apply(swapped, { lifecycle: [{ expiration: { days: 1 } }] });
-      const { conditions } = await tenants.apply(swapped, { remote }, 'SettingRefused');
+      await tenants.apply(swapped, { lifecycle: [{ filter: { allKeys: true }, expiration: { days: 1 } }] });
+      const { conditions } = await tenants.apply(swapped, { ...WARN, remote }, 'SettingRefused');
       assert.match(conditions?.[0]?.message ?? '', /could delete objects at the remote; spec.lifecycle is omitted/);
       assert.equal(await isLinked(name), false);
-      await tenants.apply(swapped, { ...REMOVE, remote });
+      await tenants.apply(swapped, { remote });
       assert.deepEqual([await isLinked(name), await readSetting(tenants.storage, name, 'lifecycle')], [true, '']);
     });
 
   test('a mirroring Backup does not become WriteBack under lifecycle rules that have left the spec', async () => {
     const remote = { name: 'origin', bucket: 'corp', prefix: 'widened' };
-    const lifecycle = [{ expiration: { days: 1 } }];
+    const lifecycle = [{ filter: { allKeys: true }, expiration: { days: 1 } }];
     await tenants.apply(bucket('team', 'widened'), { lifecycle, remote: { ...remote, mode: 'Backup', deletes: 'Mirror' } });
-    const { conditions } = await tenants.apply(bucket('team', 'widened'), { remote: { ...remote, mode: 'WriteBack' } }, 'SettingRefused');
+    const { conditions } = await tenants.apply(
+      bucket('team', 'widened'),
+      { ...WARN, remote: { ...remote, mode: 'WriteBack' } },
+      'SettingRefused',
+    );
     assert.match(conditions?.[0]?.message ?? '', /could delete objects at the remote/);
   });
 
@@ -80,7 +85,7 @@ describe('going back', { concurrency: true }, () => {
     test(`a renamed resource takes over its bucket at once, with ${deletionPolicy}`, async () => {
       const bucketName = `renamed-${deletionPolicy.toLowerCase()}`;
       const [former, renamed] = [bucket(bucketName, 'former'), bucket(bucketName, 'renamed')];
-      const spec = { ...REMOVE, bucketName, deletionPolicy };
+      const spec = { bucketName, deletionPolicy };
       await tenants.apply(former, { ...spec, policy: publicPolicy(bucketName) });
       await tenants.storage.s3({ method: 'PUT', path: `/${bucketName}/object`, body: 'content' });
       tenants.kube.store.put(renamed, {
@@ -116,17 +121,21 @@ describe('going back', { concurrency: true }, () => {
 
   test('a setting goes together with the policy that protected it', async () => {
     const policy = policyOf({ Effect: 'Deny', Action: 's3:PutLifecycleConfiguration', Resource: 'arn:aws:s3:::guarded' });
-    await tenants.apply(bucket('team', 'guarded'), { ...REMOVE, lifecycle: [{ expiration: { days: 1 } }], policy });
+    await tenants.apply(bucket('team', 'guarded'), {
+      ...REMOVE,
+      lifecycle: [{ filter: { allKeys: true }, expiration: { days: 1 } }],
+      policy,
+    });
     await tenants.apply(bucket('team', 'guarded'), REMOVE);
     assert.equal(await readSetting(tenants.storage, 'guarded', 'lifecycle'), '');
     assert.ok(!tenants.events.some((event) => event.startsWith('SettingRefused: spec.lifecycle')));
   });
 
-  test('a prune names a setting that had already left the spec', async () => {
-    await tenants.apply(bucket('team', 'left'), { policy: publicPolicy('left'), lifecycle: [] });
-    await tenants.apply(bucket('team', 'left'), { lifecycle: [] }, 'SettingRetained');
+  test('a prune names the link that stays', async () => {
+    await tenants.apply(bucket('team', 'left'), linkTo('left'));
     tenants.kube.store.remove(bucket('team', 'left'));
-    await eventually(() => tenants.events.some((event) => /^BucketRetained: bucket left .*: policy\./.test(event)));
+    await eventually(() => tenants.events.some((event) => event.startsWith('BucketRetained: bucket left is retained with its link')));
+    assert.ok(await isLinked('left'));
   });
 
   test("an administrator's default retention does not stall a bucket with Remove", async () => {

@@ -9,7 +9,7 @@ test('a bucket waits for the Secret of its remote as long as the cluster does', 
   const link = async (name: string, remote: object, conditions: readonly object[]) => {
     await tenants.restart(() => tenants.allow('All', { remotes: [{ name: 'origin' }], conditions }));
     const warnings = tenants.events.length;
-    const spec = { remote: { name: 'origin', bucket: 'corp', mode: 'ReadOnly', ...remote } };
+    const spec = { remote: { name: 'origin', bucket: 'corp', allKeys: true, mode: 'ReadOnly', ...remote } };
     const [ready, stalled] = (await tenants.apply(bucket(HOME, name), spec, 'SettingRefused')).conditions ?? [];
     assert.equal(ready?.status, 'False');
     if (stalled?.status === 'False') assert.doesNotMatch(tenants.events.slice(warnings).join(), /SettingRefused/);

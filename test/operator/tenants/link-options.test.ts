@@ -25,7 +25,7 @@ function bucketWith(link: Link | undefined) {
   };
   /** The reason why the bucket is not ready, or else that of the Event. */
   const pass = async (options: Partial<LinkSpec> = {}): Promise<string | undefined> => {
-    const remote = { name: 'origin', bucket: 'corp', mode: 'WriteBack', ...options } as const;
+    const remote = { name: 'origin', bucket: 'corp', allKeys: true, mode: 'WriteBack', ...options } as const;
     const events: string[] = [];
     const { waitsFor } = await applyLink(bucketPasses('sets', storage, { isHome: true }).passOf({ remote }, events), false);
     return waitsFor?.reason ?? events[0];
@@ -49,7 +49,14 @@ test('a spec that names the guard All replaces an inherited one, once', async ()
 test('each option is applied once, and only the guard outlasts its removal', async () => {
   const { stored, pass } = bucketWith(undefined);
   const options = { guard: 'All', eviction: 'KeepCached', proof: 'Download' } as const;
-  const spec = { ...options, remoteExpirations: [{ days: 30 }, { prefix: 'day=1/', days: 7 }, { prefix: '', days: 30 }] };
+  const spec = {
+    ...options,
+    remoteExpirations: [
+      { allKeys: true, days: 30 },
+      { prefix: 'day=1/', days: 7 },
+      { prefix: '', allKeys: true, days: 30 },
+    ],
+  };
   assert.deepEqual([await pass(spec), await pass(spec)], ['BucketLinked', undefined]);
   assert.deepEqual(stored.link, sampleLink({ ...options, remoteExpirations: ['30d', 'day=1/=7d'] }));
   await pass();
@@ -60,9 +67,26 @@ test('each option is applied once, and only the guard outlasts its removal', asy
 
 test('a Backup settles, and refuses the options of modes that import', async () => {
   const { pass } = bucketWith(undefined);
-  const spec = { mode: 'Backup' as const, remoteExpirations: [{ days: 30 }] };
+  const spec = { mode: 'Backup' as const, remoteExpirations: [{ allKeys: true, days: 30 }] };
   assert.deepEqual(
     [await pass(spec), await pass(spec), await pass({ ...spec, guard: 'All' })],
     ['BucketLinked', undefined, 'SettingRefused'],
   );
+});
+
+const UNSAID = { allKeys: false };
+
+test('a new link needs a prefix or allKeys, and not both', async () => {
+  const { stored, pass } = bucketWith(undefined);
+  for (const scope of [UNSAID, { ...UNSAID, prefix: '' }, { ...UNSAID, prefix: '/' }, { prefix: 'sets/' }])
+    assert.deepEqual([await pass(scope), stored.link], ['SettingRefused', undefined], JSON.stringify(scope));
+  assert.equal(await pass({ ...UNSAID, prefix: 'sets/' }), 'BucketLinked');
+});
+
+test('a link and an expiration from before allKeys stay and can change, without a status, but a further expiration needs it', async () => {
+  const { stored, pass } = bucketWith(sampleLink({ remoteExpirations: ['30d', 'logs/=1d'] }));
+  const spec = { ...UNSAID, remoteExpirations: [{ days: 30 }, { prefix: 'logs/', days: 1 }] };
+  assert.deepEqual([await pass(spec), await pass({ ...spec, pins: ['a'] })], [undefined, 'BucketLinked']);
+  assert.equal(await pass({ ...UNSAID, remoteExpirations: [{ days: 30 }, { days: 1 }] }), 'SettingRefused');
+  assert.deepEqual(stored.link, sampleLink({ remoteExpirations: ['30d', 'logs/=1d'], pins: ['a'] }));
 });

@@ -30,7 +30,7 @@ const settingsOf = (name: string): Record<string, unknown> => ({
   encryption: { algorithm: 'AES256' },
   quota: { maxObjects: 5 },
   etag: 'crc64',
-  lifecycle: [{ status: 'Enabled', filter: {}, expiration: { days: 1 } }],
+  lifecycle: [{ status: 'Enabled', filter: { allKeys: true }, expiration: { days: 1 } }],
   cors: [{ allowedOrigins: ['*'], allowedMethods: ['GET'] }],
   tags: { team: 'vision' },
   policy: policyOf(name),
@@ -76,7 +76,7 @@ test("Remove refuses every setting and a link in the cluster's namespace, also t
   assert.deepEqual(await write('strict', { quota: {}, etag: 'md5' }), done(2));
   assert.deepEqual(await write('strict', { objectLock: {} }), done(2));
   assert.deepEqual(await write('strict', { objectLock: { mode: 'GOVERNANCE', days: 1 } }), ['done', 'objectLock']);
-  for (const omittedSettings of ['Warn', 'Keep']) {
+  for (const omittedSettings of ['Revert', 'Warn', 'Keep']) {
     await tenants.apply(bucket(HOME, 'strict'), { omittedSettings });
     assert.deepEqual(await write('strict', { quota: { maxObjects: omittedSettings.charCodeAt(0) } }), done(1));
   }
@@ -136,7 +136,7 @@ test('Remove warns once of each setting and link that the resource never applied
   assert.deepEqual(warned(), ['objectLock', ...FIELDS]);
 
   await tenants.apply(bucket(HOME, 'replaced'), { tags: { a: 'b' }, quota: { maxObjects: 1 } });
-  await tenants.apply(bucket(HOME, 'replaced'), {}, 'SettingRetained');
+  await tenants.apply(bucket(HOME, 'replaced'), { omittedSettings: 'Warn' }, 'SettingRetained');
   assert.deepEqual([...(await write('replaced', { quota: { maxObjects: 2 } })), await link('replaced')], done(2));
   await tenants.apply(bucket(HOME, 'replaced'), REMOVE);
   assert.deepEqual(warned(), ['remote', 'quota']);

@@ -122,9 +122,9 @@ describe('rate limits', () => {
     await tenants.apply(data, { rateLimit: { bytesPerSecond: '100Mi' } });
     assert.equal(await limitOf('own'), '100.0 MiB/s');
     assert.match(messageOf(await tenants.apply(data, { rateLimit: { bytesPerSecond: 0 } }, 'SettingRefused')), /spec\.rateLimit: .*64KiB/);
-    await tenants.apply(data, {}, 'SettingRetained');
+    await tenants.apply(data, { omittedSettings: 'Warn' }, 'SettingRetained');
     assert.equal(await limitOf('own'), '100.0 MiB/s');
-    await tenants.apply(data, { omittedSettings: 'Remove' });
+    await tenants.apply(data, {});
     assert.equal(await limitOf('own'), '');
   });
 

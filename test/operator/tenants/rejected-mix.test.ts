@@ -60,11 +60,25 @@ test("a bucket's Deny outlasts the user's Allow that it has limited, although th
   assert.deepEqual(readable(), ['new/k']);
 });
 
-test('two large policies can swap their positions', () => {
-  const first = [large(reading('Deny', 'old/'))];
-  const second = [large(reading('Deny', 'other/'))];
-  const { model, readable } = clusterWith(wanted([reading('Allow', '')], first, second));
-  const plan = model.run(wanted([reading('Allow', '')], second, first));
-  assert.equal(plan?.users.get(USER)?.isWaiting, false);
-  assert.deepEqual(readable(), ['new/k', 'new/secret/k']);
-});
+const [OF_OLD, OF_SECRET] = [[large(reading('Deny', 'old/'))], [large(reading('Deny', 'new/secret/'))]];
+const ALL = [reading('Allow', '')];
+
+for (const [what, before, after] of [
+  ['two large policies swap their positions', wanted(ALL, OF_SECRET, OF_OLD), wanted(ALL, OF_OLD, OF_SECRET)],
+  ['they swap back', wanted(ALL, OF_OLD, OF_SECRET), wanted(ALL, OF_SECRET, OF_OLD)],
+  ["a bucket's and a user's large Deny swap", wanted([...ALL, ...OF_SECRET], OF_OLD), wanted([...ALL, ...OF_OLD], OF_SECRET)],
+  ['these swap back', wanted([...ALL, ...OF_OLD], OF_SECRET), wanted([...ALL, ...OF_SECRET], OF_OLD)],
+] as const)
+  test(`no Deny is missing while ${what}, whenever the operator is killed`, () => {
+    for (let stepsUntilCrash = 1; stepsUntilCrash < 14; stepsUntilCrash += 1) {
+      const { model, readable, run } = clusterWith(before);
+      let steps = 0;
+      model.run(after, () => {
+        assert.ok(!readable().includes('new/secret/k'), `after ${steps + 1} steps`);
+        steps += 1;
+        return steps < stepsUntilCrash;
+      });
+      run(after);
+      assert.deepEqual(readable(), ['new/k', 'other/k']);
+    }
+  });

@@ -41,7 +41,7 @@ describe('unknown fields', () => {
       { abortIncompleteMultipartUpload: { daysAfterInitiation: 1, prefix: 'tmp/' } },
     ];
     for (const rule of mistakes) {
-      await tenants.apply(place, { lifecycle: [{ expiration }] });
+      await tenants.apply(place, { lifecycle: [{ filter: { allKeys: true }, expiration }] });
       await tenants.apply(place, { lifecycle: [rule] }, 'SettingRefused');
       assert.equal(await readSetting(tenants.storage, place.name, 'lifecycle'), '', JSON.stringify(rule));
     }

@@ -11,7 +11,9 @@ import type { StorageClient } from '../../../operator/tenants/storage-client.ts'
 import { clusterRouter, controlRequest, documentOf } from '../../node/s3/s3-fixture.ts';
 import { bucketPasses } from './bucket-passes.ts';
 
-const expiring = (days: number): Partial<BucketSpec> => ({ lifecycle: [{ status: 'Enabled', filter: {}, expiration: { days } }] });
+const expiring = (days: number): Partial<BucketSpec> => ({
+  lifecycle: [{ status: 'Enabled', filter: { allKeys: true }, expiration: { days } }],
+});
 const linked = (mode: LinkSpec['mode'], more: Partial<LinkSpec> = {}) => ({
   remote: { name: 'origin', bucket: 'corp', prefix: 'sets', mode, ...more },
 });

@@ -6,8 +6,6 @@ metadata:
   namespace: vision
 spec:
   clusterRef: { name: lake, namespace: openlake }
-  # A setting that leaves this file also leaves the bucket.
-  omittedSettings: Remove
   quota: { maxBytes: 2Ti }
 ---
 apiVersion: openlake.dev/v1alpha2

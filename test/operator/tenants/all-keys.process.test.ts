@@ -1,0 +1,78 @@
+/** An absent restriction does not mean everything: the filters of lifecycle rules, and the selector of namespaces. On a real node. */
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { parseResponse } from '../../../node/client/aws-client.ts';
+import { readSetting } from '../../../operator/tenants/bucket/apply-settings.ts';
+import { eventually } from '../../support/wait.ts';
+import { asOfPreviousRelease } from './previous-release.ts';
+import { bucket, type RunningTenants, runTenants } from './running-tenants.ts';
+
+const expiration = { days: 7 };
+const ALL = { filter: { allKeys: true }, expiration };
+const LOGS = { filter: { prefix: 'logs/' }, expiration };
+
+describe('absent restrictions', () => {
+  let tenants: RunningTenants;
+  const rulesOf = async (name: string): Promise<readonly string[]> =>
+    parseResponse(await readSetting(tenants.storage, name, 'lifecycle')).texts('ID');
+
+  before(async () => {
+    tenants = await runTenants(['team']);
+  });
+  after(() => tenants?.[Symbol.asyncDispose]());
+
+  test('a rule that expires current objects without a filter is left out', async () => {
+    const place = bucket('team', 'unfiltered');
+    const filters = [{}, { prefix: '' }, { tags: {} }, { objectSizeGreaterThan: 0 }, { allKeys: false }, { allKeys: true, prefix: 'tmp/' }];
+    for (const rule of [...filters.map((filter) => ({ filter, expiration })), { expiration: { date: '2030-01-01T00:00:00Z' } }]) {
+      const { conditions } = await tenants.apply(place, { lifecycle: [rule, LOGS] }, 'SettingRefused');
+      assert.match(conditions?.[1]?.message ?? '', /spec\.lifecycle\[0\]\.filter\.prefix.*allKeys/);
+      assert.deepEqual(await rulesOf(place.name), ['rule-2'], JSON.stringify(rule));
+    }
+  });
+
+  test('any filter or allKeys suffices, and other rules need none', async () => {
+    const lifecycle = [
+      ALL,
+      ...[{ tags: { a: 'b' } }, { objectSizeLessThan: 9 }, { objectSizeGreaterThan: 9 }].map((filter) => ({ filter, expiration })),
+      { status: 'Disabled', expiration },
+      { noncurrentVersionExpiration: { noncurrentDays: 1 }, expiration: { expiredObjectDeleteMarker: true } },
+      { abortIncompleteMultipartUpload: { daysAfterInitiation: 1 } },
+    ];
+    await tenants.apply(bucket('team', 'filtered'), { lifecycle });
+    assert.equal((await rulesOf('filtered')).length, lifecycle.length);
+  });
+
+  for (const [name, other] of Object.entries({ valid: LOGS, invalid: { ...LOGS, expiration: { date: 'tomorrow' } } }))
+    test(`such a rule that release 0.6.0 has applied stops, and the other one goes on, if its new form is ${name}`, async () => {
+      const place = bucket('team', name);
+      await tenants.apply(place, { lifecycle: [ALL, LOGS] });
+      await tenants.restart(() => asOfPreviousRelease(tenants, place, { lifecycle: [{ filter: {}, expiration }, other] }));
+      await tenants.waitFor(place, 'SettingRefused');
+      assert.deepEqual(await rulesOf(name), ['rule-2']);
+      await tenants.apply(place, {});
+      assert.deepEqual(await rulesOf(name), []);
+    });
+
+  test('an empty selector admits no further namespace, and those that it had go on', async () => {
+    await tenants.apply(bucket('team', 'admitted'), {});
+    for (const selector of [{}, { matchLabels: {} }, { matchExpressions: [{ key: 'team', operator: 'NotIn', values: [] }] }]) {
+      for (const name of ['team', 'stranger']) tenants.kube.store.put({ collection: '/api/v1/namespaces', name }, { metadata: { name } });
+      await tenants.restart(() => tenants.allow('Selector', { selector }));
+      const tags = { selector: Object.keys(selector).join() };
+      const { conditions } = await tenants.apply(bucket('stranger', 'excluded'), { tags }, 'NamespaceNotEnabled');
+      assert.match(conditions?.[0]?.message ?? '', /selector .* lacks its labels or values/);
+      await tenants.apply(bucket('team', 'admitted'), { tags });
+    }
+  });
+
+  test('such a rule stops also in a namespace that is not enabled', async () => {
+    const place = bucket('team', 'suspended');
+    await tenants.apply(place, { lifecycle: [ALL, LOGS] });
+    await tenants.restart(() => {
+      asOfPreviousRelease(tenants, place, { lifecycle: [{ filter: {}, expiration }, LOGS] });
+      tenants.allow('Same');
+    });
+    await eventually(async () => (await rulesOf(place.name)).join() === 'rule-2');
+  });
+});
