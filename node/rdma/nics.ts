@@ -35,7 +35,9 @@ export function deviceNames(nics: readonly Nic[]): readonly string[] {
 }
 
 function nicsOf({ name: device, ports }: Device, names: readonly string[]): readonly Nic[] {
-  const rates = ports.filter(({ state }) => state !== 'DOWN').map(({ rate }) => Number.parseInt(rate, 10) || 0);
+  const rates = ports
+    .filter(({ state }) => state !== 'DOWN')
+    .map(({ rate, bondGbps = 0 }) => Math.max(Number.parseInt(rate, 10) || 0, bondGbps));
   const isNamed = (binding: Binding): boolean => names.length === 0 || names.includes(device) || names.includes(binding.interface);
   return ports.filter(isUsable).map((port) => ({
     device,

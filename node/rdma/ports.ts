@@ -3,6 +3,7 @@ import { isIPv4 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import path from 'node:path';
 import ipaddr from 'ipaddr.js';
+import { bondShareGbps } from './bonds.ts';
 import { readOr, type Sysfs, sysfsAt } from './sysfs.ts';
 
 export type Port = {
@@ -11,6 +12,8 @@ export type Port = {
   readonly state: string;
   readonly linkLayer: string;
   readonly rate: string;
+  /** What it carries of an aggregating bond, which `rate` ignores. Absent without one. */
+  readonly bondGbps?: number;
   /** The port's Ethernet or IPoIB interface. */
   readonly interface: { readonly name: string; readonly mtuBytes: number } | undefined;
   readonly bindings: readonly Binding[];
@@ -44,7 +47,17 @@ const UNUSED_GIDS = 4;
 export function readDevices(root = '/', addressesOf: AddressesOf = readHostAddresses()): readonly Device[] {
   const sysfs = sysfsAt(root);
   const open = openDevices(sysfs);
-  return sysfs.list(DEVICES).map((name) => ({ ...readDevice(sysfs, name, addressesOf), isOpen: open.includes(name) }));
+  const devices = sysfs.list(DEVICES).map((name) => ({ ...readDevice(sysfs, name, addressesOf), isOpen: open.includes(name) }));
+  const linked = devices.flatMap(({ ports }) => ports.filter(({ state }) => state !== 'DOWN').map(roceInterfaces));
+  const withBond = (port: Port): Port => {
+    const bondGbps = bondShareGbps(sysfs, roceInterfaces(port), linked);
+    return bondGbps === 0 ? port : { ...port, bondGbps };
+  };
+  return devices.map((device) => ({ ...device, ports: device.ports.map(withBond) }));
+}
+
+function roceInterfaces({ linkLayer, bindings }: Port): readonly string[] {
+  return linkLayer === 'Ethernet' ? bindings.map((binding) => binding.interface) : [];
 }
 
 export function readDevice(sysfs: Sysfs, name: string, addressesOf: AddressesOf = readHostAddresses()): Omit<Device, 'isOpen'> {

@@ -70,8 +70,9 @@ pub fn open_rails(provider: Provider<'_>) -> Result<Vec<Rail>> {
     if nics.is_empty() {
         return fail(format!("rdma_devices is {allowed:?}, expected one of {found:?}"));
     }
+    let speeds_gbps = topology::rdma_speeds_gbps();
     let rails = nics.into_iter().map(|nic| {
-        let credit_bytes = request_credit_bytes(topology::rdma_rate_gbps(&nic.device.name));
+        let credit_bytes = request_credit_bytes(speeds_gbps.get(&nic.device.name).copied());
         rail(nic.device.name.clone(), Binding::Nic(nic), NIC_SLOTS, credit_bytes)
     });
     Ok(rails.collect())

@@ -172,13 +172,18 @@ impl Library {
         if kernel_devices.is_empty() {
             return nics;
         }
+        let speeds_gbps = topology::rdma_speeds_gbps();
         let kernel = |device: &Device| kernel_devices.iter().find(|known| known.name == device.name);
         let mut add = |device: Device, address: Address| {
             if let Some(known) = kernel(&device) {
                 let nic = Nic {
                     device,
                     numa_node: known.numa_node,
-                    speed_gbps: known.rate_gbps.filter(|_| self.allowed.is_empty()).unwrap_or(0),
+                    speed_gbps: speeds_gbps
+                        .get(&known.name)
+                        .copied()
+                        .filter(|_| self.allowed.is_empty())
+                        .unwrap_or(0),
                     address,
                 };
                 if !nics.contains(&nic) {

@@ -5,6 +5,7 @@ pub(crate) mod calls;
 pub(crate) mod cpu;
 pub(crate) mod limits;
 pub(crate) mod line_output;
+pub(crate) mod link_speed;
 pub mod numa;
 pub mod residency;
 pub(crate) mod route;

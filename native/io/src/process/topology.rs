@@ -1,5 +1,7 @@
 //! The network addresses, RDMA devices and NUMA nodes of this host.
 
+pub use crate::process::link_speed::rdma_speeds_gbps;
+use crate::process::link_speed::{entries, name_of, port_rate_gbps, read};
 use std::ffi::CStr;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::path::Path;
@@ -71,45 +73,22 @@ pub struct RdmaDevice {
     pub numa_node: Option<u32>,
     /// Whether a port's link layer is InfiniBand instead of Ethernet.
     pub is_infiniband: bool,
-    /// As [`rdma_rate_gbps`].
+    /// What its fastest port with a link reports. A bond is faster: see [`rdma_speeds_gbps`].
     pub rate_gbps: Option<u64>,
 }
 
 /// Sorted by name.
 pub fn rdma_devices() -> Vec<RdmaDevice> {
     let devices = entries(Path::new(RDMA_DEVICES)).map(|device| RdmaDevice {
-        name: device.file_name().to_string_lossy().into_owned(),
+        name: name_of(&device),
         // The file has -1 on a host without NUMA.
-        numa_node: read(&device.path(), "device/numa_node").trim().parse().ok(),
-        is_infiniband: entries(&device.path().join("ports")).any(|port| read(&port.path(), "link_layer").trim() == "InfiniBand"),
-        rate_gbps: rate_gbps(&device.path()),
+        numa_node: read(&device, "device/numa_node").parse().ok(),
+        is_infiniband: entries(&device.join("ports")).any(|port| read(&port, "link_layer") == "InfiniBand"),
+        rate_gbps: port_rate_gbps(&device),
     });
     let mut devices: Vec<RdmaDevice> = devices.collect();
     devices.sort();
     devices
-}
-
-/// The line rate of an RDMA device's fastest port that has a link, rounded down.
-pub fn rdma_rate_gbps(device: &str) -> Option<u64> {
-    rate_gbps(&Path::new(RDMA_DEVICES).join(device))
-}
-
-fn rate_gbps(device: &Path) -> Option<u64> {
-    // A port without a link reports a rate too.
-    let ports = entries(&device.join("ports")).map(|port| port.path());
-    let linked = ports.filter(|port| !read(port, "state").contains("DOWN"));
-    // Such as "100 Gb/sec (4X EDR)" or "2.5 Gb/sec (1X SDR)".
-    linked
-        .filter_map(|port| read(&port, "rate").split([' ', '.']).next()?.parse().ok())
-        .max()
-}
-
-fn entries(folder: &Path) -> impl Iterator<Item = std::fs::DirEntry> + use<> {
-    std::fs::read_dir(folder).into_iter().flatten().flatten()
-}
-
-fn read(folder: &Path, name: &str) -> String {
-    std::fs::read_to_string(folder.join(name)).unwrap_or_default()
 }
 
 fn real_path(link: &str) -> Vec<String> {
