@@ -5,7 +5,7 @@ use crate::api::Description;
 use crate::error::FabricError;
 use crate::library::Library;
 use crate::local_region::MemoryKind;
-use openlake_io::{SharedArena, is_locked_memory_unlimited};
+use openlake_io::{SharedArena, blocking, is_locked_memory_unlimited};
 use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
 use std::ffi::c_void;
@@ -103,18 +103,30 @@ impl Registrations {
         self.check(kind)?;
         let number = self.numbers.get() + 1;
         self.numbers.set(number);
+        // The key is all that protects a region from whoever reaches the endpoint. A NIC ignores this one and chooses its own.
+        let requested_key = blocking::random_u64();
         let mut region = null_mut();
         let attributes = abi::MemoryAttributes {
             count: 1,
             access,
-            requested_key: number,
+            requested_key,
             ..Default::default()
         };
         // SAFETY: the domain is open, the attributes outlive the call, and the memory is promised by the caller.
         let code = unsafe {
             let (domain, operations) = (self.domain.cast::<Object>(), &*(*self.domain).memory);
             match kind {
-                MemoryKind::Host => (operations.register)(domain, start.cast(), length, access, 0, number, 0, &raw mut region, null_mut()),
+                MemoryKind::Host => (operations.register)(
+                    domain,
+                    start.cast(),
+                    length,
+                    access,
+                    0,
+                    requested_key,
+                    0,
+                    &raw mut region,
+                    null_mut(),
+                ),
                 MemoryKind::DmaBuf { descriptor, offset } => {
                     let buffer = abi::DmaBuf {
                         descriptor,

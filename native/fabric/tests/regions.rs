@@ -69,3 +69,26 @@ fn with_io_uring() {
     }
     write_and_read(EngineKind::Uring, Wire::Rxm);
 }
+
+#[test]
+fn the_key_of_a_region_cannot_be_guessed_from_another() {
+    let library = match Library::load(Vec::new()) {
+        Ok(library) => Arc::new(library),
+        Err(error) => return skip_test(&error.to_string()),
+    };
+    let runtime = Runtime::new(EngineKind::Poll).expect("the engine works here");
+    runtime.run(async {
+        for (wire, address) in [(Wire::Rxm, Some(LOCAL)), (Wire::Shm, None)] {
+            let offers = Offers::new(&runtime, &library, wire, address, Access::ReadAndWrite).expect("a provider");
+            let offer = || {
+                offers
+                    .offer(AlignedBuffer::with_capacity(4096), 4096)
+                    .expect("memory can be registered")
+            };
+            let (first, second) = (offer(), offer());
+            let keys = [first.remote().key, second.remote().key];
+            assert!(keys[0].abs_diff(keys[1]) > 1 << 32, "{wire:?} has the keys {keys:?}");
+        }
+    });
+    runtime.shutdown();
+}
