@@ -32,7 +32,7 @@ export type IamService = {
 };
 
 /** The caller, as authenticated by the data plane. */
-export type Sender = Pick<ControlRequest, 'principal' | 'accessKey' | 'session' | 'terms'>;
+export type Sender = Pick<ControlRequest, 'principal' | 'accessKey' | 'session' | 'terms'> & Pick<Context, 'sourceUser'>;
 
 /** The result of an operation. Throws what `toIamError` converts; anything else is an internal fault. */
 export async function run(
@@ -43,7 +43,7 @@ export async function run(
   refuseUnknownParameters(operation, form);
   const work = operation.read(form);
   const nowMs = wallMs();
-  const isReadOnly = /^(Get|List|Assume)/.test(operation.name);
+  const isUsuallyRead = /^(Get|List|Assume)/.test(operation.name);
   const about = (identities: Identities): string | undefined => entityOf(operation, form, { identities, account: service.account, sender });
   // The root user must be able to sign in while the identities have no quorum, to see why.
   const needsNone = operation.name === 'GetCallerIdentity' && sender.principal === 'root';
@@ -56,6 +56,7 @@ export async function run(
     caller,
     accessKey: sender.accessKey,
     isSession: sender.session !== undefined,
+    sourceUser: sender.sourceUser,
     terms: sender.terms,
     nowMs,
     fresh: { letters: randomLetters(17), ...makeAccessKeys() },
@@ -67,7 +68,11 @@ export async function run(
     return work(context);
   };
   if (operation.showsKeys) return attempt(await service.revocations.appliedTo(present)).result;
-  if (isReadOnly) return attempt(present).result;
+  if (isUsuallyRead) {
+    const { identities = present, result } = attempt(present);
+    // A user's first session of a role is recorded before its credentials are issued.
+    if (identities === present) return result;
+  }
   // Unauthorized calls do not queue up with the changes.
   authorize(operation, form, { ...common, identities: present });
   const outcome = await changeOrRevoke(operation, form, {

@@ -24,6 +24,8 @@ export type Context = {
   /** The access key that the request is signed with, and whether it is a temporary one. */
   readonly accessKey: string;
   readonly isSession: boolean;
+  /** The id of the user who makes the call, directly or through a chain of roles. */
+  readonly sourceUser?: string | undefined;
   /** The input for policy evaluation; absent for the root user. */
   readonly terms: AccessTerms | undefined;
   readonly nowMs: number;

@@ -17,6 +17,9 @@ export type Observation = { readonly operation: string; readonly status: number;
 /** Of errors about operations that no API has. */
 const UNKNOWN_NAMESPACE = 'http://webservices.amazon.com/AWSFault/2005-15-09';
 
+/** A header that only the data plane can set (`native/http`, forward.rs). */
+const SOURCE_USER = 'openlake-source-user';
+
 /** Whether a request is for IAM or STS. No S3 request has this form. */
 export function isQuery({ method, bucket, query, headers }: ControlRequest): boolean {
   if (bucket !== undefined) return false;
@@ -41,7 +44,8 @@ export function iamRouter(service: IamService, observe: (observation: Observatio
     let reply: ControlReply;
     try {
       if (operation === undefined) throw unknownOperation(form);
-      result = await run(operation, form, { sender: request, service });
+      const sender = { ...request, sourceUser: request.headers.get(SOURCE_USER) };
+      result = await run(operation, form, { sender, service });
       reply = documentReply(200, resultDocument(operation.name, namespace, { result, request }), request);
     } catch (error) {
       const known = toIamError(error);

@@ -55,6 +55,8 @@ export type User = Principal & {
   readonly keys: readonly AccessKey[];
   /** Ids. */
   readonly groups: readonly string[];
+  /** The ids of the roles of which they have begun a session (role-sessions.ts). */
+  readonly assumedRoles?: readonly string[];
 };
 
 export type Group = Holder;
@@ -68,6 +70,8 @@ export type Role = Principal & {
   readonly trustBindings?: Readonly<Record<string, string>>;
   /** The maximum session duration. */
   readonly sessionSeconds: number;
+  /** The users whose sessions of this role have ended: the time of their deletion in milliseconds, by id. */
+  readonly deletedUsers?: Readonly<Record<string, number>>;
 };
 
 export type PolicyVersion = PolicyText & { readonly number: number; readonly createdMs: number };

@@ -16,6 +16,8 @@ export type Session = {
   readonly untilSeconds: number;
   /** The role session name. */
   readonly name?: string | undefined;
+  /** The id of the user who assumed the role, or the first role of a chain. The session ends with that user. */
+  readonly source?: string | undefined;
   /** The statements of the session policies. */
   readonly limits?: string | undefined;
 };
@@ -28,8 +30,9 @@ export function issueTemporaryCredentials(session: Session, ownerSecretKey: stri
 }
 
 /** The keys that belong to an access key. Pure. */
-export function signSession({ record, id, untilSeconds, name, limits }: Session, accessKey: string, ownerSecretKey: string): TemporaryKeys {
-  const header = Object.entries({ record, key: accessKey, until: String(untilSeconds), id, name });
+export function signSession(session: Session, accessKey: string, ownerSecretKey: string): TemporaryKeys {
+  const { record, id, untilSeconds, name, source, limits } = session;
+  const header = Object.entries({ record, key: accessKey, until: String(untilSeconds), id, name, source });
   const lines = header.flatMap(([keyword, value]) => (value === undefined ? [] : [[keyword, value] as const]));
   const text = limits === undefined ? encodeHeader(lines) : encodeHeader([...lines, ['limited']]) + limits;
   const sessionKey = createHmac('sha256', ownerSecretKey).update('openlake session').digest();

@@ -11,6 +11,7 @@
  *     tag team               a tag key; the value follows
  *     is vision
  *     requests-per-second 9  its rate limit, if it has one; also `bytes-per-second`
+ *     ended AIDA7K3...       only of a role: a deleted user, whose sessions have ended
  *     secret wJalrXUtn...    only of a key
  *     until 1798027200       when it expires, in seconds since 1970
  *     allow                  the statements of all of the principal's policies
@@ -44,7 +45,8 @@ export function signerOf(identities: Identities, name: string): Signer | undefin
   if (!isKey(name)) {
     const role = findNamed(identities.roles, name.slice(ROLE.length));
     if (role === undefined || ROLE + role.name !== name) return undefined;
-    return [encodeHeader([['role', role.name], ...linesAbout(role)]), ...statementsOf(identities, role)];
+    const ended = Object.keys(role.deletedUsers ?? {}).map((id) => ['ended', id] as const);
+    return [encodeHeader([['role', role.name], ...linesAbout(role), ...ended]), ...statementsOf(identities, role)];
   }
   const user = ownerOfKey(identities, name.slice(KEY.length));
   const key = user?.keys.find(({ id }) => KEY + id === name);

@@ -1,9 +1,10 @@
 /** The STS operations that issue temporary credentials: for a role that trusts the caller, or with the caller's own permissions. */
 import { sessionArn } from '../../identity/arns.ts';
-import type { Role } from '../../identity/identities.ts';
+import { findById, type Role } from '../../identity/identities.ts';
+import { withAssumedRole } from '../../identity/role-sessions.ts';
 import type { Session } from '../../identity/session-token.ts';
 import { formatTimestamp } from '../../text/time.ts';
-import { callerArn } from '../authorization.ts';
+import { callerArn, callerId } from '../authorization.ts';
 import { readPolicy } from '../documents.ts';
 import { IamError } from '../errors.ts';
 import { findPolicy } from '../find.ts';
@@ -31,6 +32,7 @@ type SessionRequest = {
   readonly DurationSeconds: number;
   readonly Policy: string | undefined;
   readonly PolicyArns: readonly string[];
+  readonly source?: Session['source'];
 };
 
 export const sessions = [
@@ -39,7 +41,7 @@ export const sessions = [
     subject: 'anything',
     parameters: { ...common, ExternalId: optional(externalId) },
     run: (input, context) => {
-      const { caller } = context;
+      const { caller, identities } = context;
       if (caller.kind === 'root') throw new IamError('AccessDenied', 'Roles may not be assumed by root accounts.');
       const role = roleOfArn(context, input.RoleArn);
       const action = 'sts:AssumeRole';
@@ -47,14 +49,19 @@ export const sessions = [
         ['sts:RoleSessionName', input.RoleSessionName],
         ...(input.ExternalId === undefined ? [] : [['sts:ExternalId', input.ExternalId] as const]),
       ] as const;
-      if (role === undefined || !mayAssume(context, { role, action, contextEntries })) {
+      const source = context.sourceUser ?? (caller.kind === 'user' ? callerId(context) : undefined);
+      const user = findById(identities.users, source);
+      // The user may have been deleted since the request was authenticated.
+      const isDeleted = source !== undefined && user === undefined;
+      if (role === undefined || isDeleted || !mayAssume(context, { role, action, contextEntries })) {
         const message = `User: ${callerArn(context)} is not authorized to perform: ${action} on resource: ${input.RoleArn}`;
         throw new IamError('AccessDenied', message);
       }
       if (caller.kind === 'role' && input.DurationSeconds > HOUR) {
         throw tooLong('the 1 hour session limit for roles assumed by role chaining.');
       }
-      return { result: session(role, input, context) };
+      const result = session(role, { ...input, source }, context);
+      return { identities: user === undefined ? identities : withAssumedRole(identities, user, role), result };
     },
   }),
   operation({
@@ -95,10 +102,10 @@ function tooLong(limit: string): IamError {
 }
 
 /** The result of AssumeRole and AssumeRoleWithWebIdentity. */
-function session(role: Role, { RoleSessionName: name, DurationSeconds, Policy, PolicyArns }: SessionRequest, context: Context) {
+function session(role: Role, { RoleSessionName: name, DurationSeconds, Policy, PolicyArns, source }: SessionRequest, context: Context) {
   if (DurationSeconds > role.sessionSeconds) throw tooLong('the MaxSessionDuration set for this role.');
   const limits = limitsOf(Policy, PolicyArns, context);
-  const keys = credentials(context, { record: `role.${role.name}`, id: role.id, seconds: DurationSeconds, name, limits });
+  const keys = credentials(context, { record: `role.${role.name}`, id: role.id, seconds: DurationSeconds, name, source, limits });
   const size = Math.ceil((100 * keys.SessionToken.length) / MAX_TOKEN_BYTES);
   if (size > 100) {
     throw new IamError('PackedPolicyTooLarge', `Packed policy consumes ${size}% of allotted space, please use smaller policy.`);

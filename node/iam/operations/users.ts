@@ -2,6 +2,7 @@
 import { rootArn } from '../../identity/arns.ts';
 import { listEntities, type User, withEntity, withoutEntity } from '../../identity/identities.ts';
 import { legacyFields } from '../../identity/people.ts';
+import { withSessionsEnded } from '../../identity/role-sessions.ts';
 import { tagsContent, userContent } from '../contents.ts';
 import { IamError } from '../errors.ts';
 import { findUser, requireFree, requireNoPolicies, userOrCaller } from '../find.ts';
@@ -63,12 +64,12 @@ export const users = [
     name: 'DeleteUser',
     subject: 'user',
     parameters: { UserName: demanded(anyName) },
-    run: ({ UserName }, { identities }) => {
+    run: ({ UserName }, { identities, nowMs }) => {
       const user = findUser(identities, UserName);
       if (user.keys.length > 0) throw new IamError('DeleteConflict', 'Cannot delete entity, must delete access keys first.');
       if (user.groups.length > 0) throw new IamError('DeleteConflict', 'Cannot delete entity, must remove users from group first.');
       requireNoPolicies(user);
-      return { identities: withoutEntity(identities, 'users', user) };
+      return { identities: withoutEntity(withSessionsEnded(identities, user, nowMs), 'users', user) };
     },
   }),
 ];

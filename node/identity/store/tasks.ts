@@ -24,7 +24,10 @@ export type Task = {
    * `orphans` that earlier releases left behind for deleted access keys.
    */
   readonly records: readonly string[] | 'members' | 'holders' | 'orphans';
-  /** Ids of groups and managed policies whose statements the records may still contain, although their own tasks no longer cover them. */
+  /**
+   * Ids of groups and managed policies whose statements the records may still contain, although their own tasks no longer cover them, and
+   * of deleted users whose sessions the records may still accept.
+   */
   readonly sources?: readonly string[];
   /** The subject is no longer found under its previous name. */
   readonly isRename?: boolean;
@@ -52,7 +55,7 @@ export function withTasksOf(pending: readonly Task[], transition: Transition): r
     const records = recordsToWrite(difference, transition);
     if (records.length === 0) return [];
     const { id, before, after } = difference;
-    const sources = [...new Set(sourcesOf(difference, transition.before, pending))];
+    const sources = [...new Set([...sourcesOf(difference, transition.before, pending), ...endedUsersOf(difference)])];
     const isRename = before !== undefined && after !== undefined && before.name !== after.name;
     return [{ subject: id, change: transition.change, records, ...(sources.length > 0 && { sources }), ...(isRename && { isRename }) }];
   });
@@ -91,6 +94,10 @@ function sourcesOf({ kind, id, before, after }: Difference, identities: Identiti
     ...detachedFrom(group),
   ];
   return [...before.attached, ...(kind === 'users' ? before.groups.flatMap(ofGroup) : [])];
+}
+
+function endedUsersOf({ kind, before, after }: Difference): readonly string[] {
+  return kind === 'roles' ? Object.keys(after?.deletedUsers ?? {}).filter((id) => before?.deletedUsers?.[id] === undefined) : [];
 }
 
 /** Whether a task has yet to enforce a change of this entity. Undefined matches any entity or key that was deleted or renamed. */

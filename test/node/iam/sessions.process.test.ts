@@ -37,12 +37,16 @@ function textOf(credentials: Result): string {
   const text = Buffer.from(token.split('.')[0] ?? '', 'base64').toString();
   const [record = '', , untilSeconds] = text.split('\n').map((line) => line.replace(/^\w+ /, ''));
   const id = /^id (.*)$/m.exec(text)?.[1];
+  const source = /^source (.*)$/m.exec(text)?.[1];
   const limits = /\nlimited\n(.*)$/s.exec(text)?.[1];
-  const session = { record, id, untilSeconds: Number(untilSeconds), name: /^name (.*)$/m.exec(text)?.[1], limits };
+  const session = { record, id, untilSeconds: Number(untilSeconds), name: /^name (.*)$/m.exec(text)?.[1], source, limits };
   const keys = signSession(session, String(credentials['AccessKeyId']), OWNER_SECRET);
   assert.deepEqual([keys.token, keys.secretKey], [token, credentials['SecretAccessKey']]);
   assert.equal(Date.parse(String(credentials['Expiration'])), Number(untilSeconds) * 1000);
-  return text.replace(/^key .*$/m, '').replace(/^until .*$/m, `for ${Math.round((Number(untilSeconds) - Date.now() / 1000) / 60)} minutes`);
+  return text
+    .replace(/^key .*$/m, '')
+    .replace(/^source .*\n/m, '')
+    .replace(/^until .*$/m, `for ${Math.round((Number(untilSeconds) - Date.now() / 1000) / 60)} minutes`);
 }
 
 test('a user whom the role trusts gets keys of it', async () => {

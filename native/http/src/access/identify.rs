@@ -11,7 +11,7 @@ use crate::objects::Objects;
 use crate::request::caller::{Caller, KeyHolder};
 use crate::state::ServerState;
 use crate::state::settings::Settings;
-use crate::state::signers::{KnownSigner, Signing};
+use crate::state::signers::Signing;
 use openlake_io::http_date::iso_date;
 use openlake_policy::Principal;
 
@@ -100,10 +100,7 @@ pub(crate) async fn of_key<O: Objects>(
         None => ["key.", access_key],
     };
     let who = state.signers.of(&state.objects, record).await?;
-    let taken = session.as_ref().and_then(|session| session.id.as_ref());
-    // If a role is deleted and recreated, the old role's sessions must not become valid again.
-    let is_same = |who: &KnownSigner| taken.is_none_or(|taken| who.id.as_ref().is_none_or(|id| id == taken));
-    let Some(who) = who.filter(|who| is_same(who)) else {
+    let Some(who) = who.filter(|who| session.as_ref().is_none_or(|session| who.honors(session))) else {
         return Ok(KeyHolder::Owner);
     };
     match who.until_seconds {

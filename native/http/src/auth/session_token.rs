@@ -15,6 +15,7 @@
 //! key ASIA...                 the access key that the token belongs to
 //! until 1798027200            seconds since 1970
 //! name today                  the role session name
+//! source AIDA...              the user who assumed the role, or the first role of a chain
 //! limited
 //! allow
 //! action s3:getobject
@@ -46,6 +47,8 @@ pub(crate) struct Session {
     pub record: String,
     pub id: Option<String>,
     pub name: Option<String>,
+    /// The id of the user with whom a role session ends.
+    pub source_user: Option<String>,
     /// The session policy, decoded and as it is stored.
     pub policy: Option<(Policy, String)>,
     /// Only its own key pair.
@@ -103,6 +106,7 @@ fn read(token: &str, access_key: &str, owner: &Keys, now_seconds: u64) -> Result
         record: record.to_owned(),
         id: id.map(str::to_owned),
         name: name.map(str::to_owned),
+        source_user: decoded.get("source").map(str::to_owned),
         policy: decoded
             .get("limited")
             .map(|_| (decoded.policy, decoded.encoded_statements.to_owned())),

@@ -1,6 +1,7 @@
 //! Forwards operations to the control plane, after reading and verifying the body.
 
 use crate::access::authorize::hide_missing_key;
+use crate::access::needs::is_iam_query;
 use crate::access::object::authorize_unseen_key;
 use crate::access::terms::terms_of;
 use crate::body::payload::Payload;
@@ -23,6 +24,8 @@ const ABOUT: &str = "openlake-about";
 const SIZE: &str = "openlake-object-size";
 /// Request headers with this prefix come from the data plane, never from a client.
 const NOTE_PREFIX: &str = "openlake-";
+/// The note that names the user with whom a new role session ends (`node/iam/router.ts`).
+const SOURCE_USER: &str = "openlake-source-user";
 /// Reply headers that only this crate sets.
 const OWN_HEADERS: [&str; 7] = [
     "content-length",
@@ -69,7 +72,9 @@ pub(crate) async fn forward_with_notes<O: Objects>(
         (name.to_owned(), value.to_owned())
     };
     let sent = request.fields.iter().filter(|(name, _)| !name.starts_with(NOTE_PREFIX));
-    let notes = notes.into_iter().map(|(name, value)| (name.to_owned(), value));
+    let source_user = request.caller.source_user().filter(|_| is_iam_query(request));
+    let notes = notes.into_iter().chain(source_user.map(|id| (SOURCE_USER, id.to_owned())));
+    let notes = notes.map(|(name, value)| (name.to_owned(), value));
     let asked = ControlRequest {
         request_id: request.id.to_owned(),
         method: request.method.to_owned(),

@@ -108,6 +108,14 @@ impl Caller {
             }
         }
     }
+    /// The id of the user who makes the request, directly or through a chain of roles.
+    pub(crate) fn source_user(&self) -> Option<&str> {
+        let Caller::Signer(signer) = self else { return None };
+        match signer.who.principal() {
+            Principal::User(_) => signer.who.id.as_deref(),
+            _ => signer.session.as_ref()?.source_user.as_deref(),
+        }
+    }
     /// Keys and values of the tags of the user or role.
     pub(crate) fn tags(&self) -> &[(String, String)] {
         match self {

@@ -10,6 +10,7 @@
 //! legacy-name alice   the name in policies without bindings, if it is not the current one; may be empty
 //! tag team            a tag, and in the next line its value
 //! is vision
+//! ended AIDA...       a deleted user, whose sessions of this role have ended
 //! secret wJalrXUtn    the secret key; a role has none
 //! until 1798027200    when the key expires, in seconds since 1970
 //! requests-per-second 100     its rate limit; also `bytes-per-second`
@@ -24,7 +25,7 @@ use crate::auth::session_token::Session;
 use crate::load::subject::Subject;
 use crate::message::short_text::ShortText;
 use crate::objects::Objects;
-use foldhash::HashMap;
+use foldhash::{HashMap, HashSet};
 use openlake_object::{BucketView, SignerView, StoreError};
 use openlake_policy::{Policy, Principal, Record};
 use openlake_qos::{RateLimit, User};
@@ -51,6 +52,8 @@ pub(crate) struct KnownSigner {
     pub legacy_name: Option<String>,
     /// Keys and values.
     pub tags: Vec<(String, String)>,
+    /// The ids of deleted users, whose sessions of this role have ended.
+    ended_users: HashSet<String>,
     /// All identity policies together.
     pub policy: Policy,
     /// The policy in its stored form, for the control plane.
@@ -76,6 +79,7 @@ impl KnownSigner {
             [("tag", key), ("is", value)] => Some(((*key).to_owned(), (*value).to_owned())),
             _ => None,
         });
+        let ended = decoded.header.iter().filter(|(keyword, _)| *keyword == "ended");
         let pair = decoded.get("secret").zip(key.strip_prefix("key."));
         let name = decoded.get("user").or(decoded.get("role"))?;
         Some(KnownSigner {
@@ -90,6 +94,7 @@ impl KnownSigner {
             path: decoded.get("path").map(str::to_owned),
             legacy_name: decoded.get("legacy-name").map(str::to_owned),
             tags: tags.collect(),
+            ended_users: ended.map(|(_, id)| (*id).to_owned()).collect(),
             keys: Keys::of(pair.map(|(secret_key, access_key)| Identity {
                 access_key: access_key.to_owned(),
                 secret_key: secret_key.to_owned(),
@@ -104,6 +109,11 @@ impl KnownSigner {
     pub(crate) async fn is_unchanged<O: Objects>(&self, signers: &KnownSigners, objects: &O) -> Result<bool, StoreError> {
         let now = signers.read(objects, &self.key, true).await.or_else(unknown_if_gone)?;
         Ok(now.is_some_and(|now| self.record.has_access_of(now.record)))
+    }
+    /// Whether a session that names this record is still valid: its role was not recreated, and the user who began it was not deleted.
+    pub(crate) fn honors(&self, session: &Session) -> bool {
+        let is_recreated = session.id.as_ref().zip(self.id.as_ref()).is_some_and(|(taken, own)| taken != own);
+        !is_recreated && session.source_user.as_ref().is_none_or(|user| !self.ended_users.contains(user))
     }
     pub(crate) fn principal(&self) -> Principal<'_> {
         match self.is_role {

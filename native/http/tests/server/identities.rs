@@ -53,6 +53,23 @@ fn sessions_end_with_their_role_also_if_another_one_gets_its_name() {
 }
 
 #[test]
+fn a_role_session_ends_with_the_user_who_began_it() {
+    with_server(async |world: World| {
+        world.ask(Ask::new("PUT", "/bucket/k").body(b"content")).await;
+        world.memory.0.borrow_mut().buckets.insert(".openlake.role.ci".to_owned(), 10);
+        let get = async |about| ask_in_session(&world, about, Ask::new("GET", "/bucket/k")).await.status;
+        set(
+            &world,
+            &format!("role ci\nid AROA1\npath /\nended AIDA0\nended AIDA1\n{GET_ALL}"),
+            "",
+        );
+        assert_eq!(get("record role.ci\nid AROA1\nsource AIDA1\n").await, 400);
+        assert_eq!(get("record role.ci\nid AROA1\nsource AIDA2\n").await, 200);
+        assert_eq!(get("record role.ci\nid AROA1\n").await, 200, "no user began it");
+    });
+}
+
+#[test]
 fn the_root_user_can_have_temporary_credentials() {
     with_server(async |world: World| {
         world.ask(Ask::new("PUT", "/bucket/k").body(b"content")).await;

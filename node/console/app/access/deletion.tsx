@@ -106,7 +106,8 @@ export function DeleteButton({ entity }: { readonly entity: Entity }): JSX.Eleme
     };
     const description = (
       <>
-        You cannot undo this. {dependents.length > 0 && 'These are removed with it:'}
+        You cannot undo this. {kind === 'user' && 'The role sessions that this user began also end. '}
+        {dependents.length > 0 && 'These are removed with it:'}
         <List size="sm" mt={4}>
           {dependents.map((one) => (
             <List.Item key={one.title}>
