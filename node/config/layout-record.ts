@@ -48,7 +48,15 @@ export const LayoutRecordSchema = Type.Object({
   ...layoutFields,
   members: Type.Array(Type.Object({ id: Count, address: Text, incarnation: Count })),
   /** The member that had the drive. A node knows the name and the drive paths of no other member. */
-  writer: Type.Object({ id: Count, name: Text, incarnation: Count, drives: Type.Array(Text), spares: Type.Optional(Type.Array(Text)) }),
+  writer: Type.Object({
+    id: Count,
+    name: Text,
+    incarnation: Count,
+    drives: Type.Array(Text),
+    spares: Type.Optional(Type.Array(Text)),
+    /** It served RDMA clients only in some networks. A host that has lost its record of the cluster must not serve all. */
+    restrictsRdmaClients: Type.Optional(Type.Boolean()),
+  }),
 });
 
 export type LayoutRecord = Type.Static<typeof LayoutRecordSchema>;
@@ -95,7 +103,14 @@ export function layoutRecordOf(config: NodeConfig): LayoutRecord {
     cluster: { id: cluster.id, name: cluster.name, region: cluster.region },
     ...storable(layoutOf(config)),
     members: nodes.map(({ id, address, incarnation = 0 }) => ({ id, address, incarnation })),
-    writer: { id: node.id, name: node.name, incarnation: node.incarnation ?? 0, drives: paths, ...(spares.length > 0 && { spares }) },
+    writer: {
+      id: node.id,
+      name: node.name,
+      incarnation: node.incarnation ?? 0,
+      drives: paths,
+      ...(spares.length > 0 && { spares }),
+      ...(config.network?.rdma_client_networks && { restrictsRdmaClients: true }),
+    },
   };
 }
 

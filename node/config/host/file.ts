@@ -8,11 +8,13 @@
 import { createHash } from 'node:crypto';
 import { totalmem } from 'node:os';
 import path from 'node:path';
+import { isObject } from '../../text/json.ts';
 import { readWholeNumber } from '../../text/number.ts';
 import { check, joinEndpoint, type Problem, splitEndpoint, Unshown } from '../check.ts';
 import { MINIMUM_MEMORY_BYTES } from '../defaults.ts';
 import { layoutKeysOf } from '../layout-record.ts';
 import { defaultMemoryBytes, driveBytesOf } from '../memory.ts';
+import { LOCAL_RDMA_CLIENTS } from '../rdma-clients.ts';
 import type { NodeConfig } from '../schema.ts';
 import { changedPools, firstLayout, type HostWishes, membersOf, wishesOf } from './pools.ts';
 import type { HostRecord } from './record.ts';
@@ -147,7 +149,8 @@ function longForm(file: HostFile, wishes: HostWishes, record: HostRecord | undef
     peer: file.rpc_addr,
     admin: joinEndpoint(splitEndpoint(file.rpc_addr)?.address ?? '', self?.admin_port ?? 0),
   };
-  const { region, cluster: named, s3, encryption, network, limits, log, rebalance, remotes } = file;
+  const { region, cluster: named, s3, encryption, limits, log, rebalance, remotes } = file;
+  const network = networkOf(file, record);
   const passed = { s3, encryption, network, limits, log, rebalance, remotes, console: file.console };
   return {
     cluster: { id: record?.cluster ?? clusterId(file), name: 'openlake', ...named, region, bootstrap: false },
@@ -163,6 +166,14 @@ function longForm(file: HostFile, wishes: HostWishes, record: HostRecord | undef
     ...s3TlsOf(file),
     ...Object.fromEntries(Object.entries(passed).filter(([, table]) => table !== undefined)),
   };
+}
+
+/** Without a record, the cluster is new unless the host finds it at its start. Trusted networks must always be declared. */
+function networkOf({ network }: HostFile, record: HostRecord | undefined): unknown {
+  const table = network ?? {};
+  const servesAny = record !== undefined && record.restrictsRdmaClients !== true;
+  if (servesAny || !isObject(table) || table['rdma_client_networks_trusted'] === true) return network;
+  return { rdma_client_networks: [...LOCAL_RDMA_CLIENTS], ...table };
 }
 
 function incarnationOf(incarnation = 0): { readonly incarnation?: number } {

@@ -36,6 +36,8 @@ export const HostRecordSchema = Type.Object({
   whole: Type.Boolean(),
   /** The same, for the disks of this host. */
   served: Type.Boolean({ default: false }),
+  /** Whether a file without `network.rdma_client_networks` serves only local RDMA clients. Absent: it serves any. */
+  restrictsRdmaClients: Type.Optional(Type.Boolean()),
   /** What can never change (fixedSettings). */
   settings: Type.Unsafe<Readonly<Record<string, string>>>({ type: 'object', additionalProperties: { type: 'string' } }),
   /** The current layout, unless it is still the first. It then replaces all of `settings` but the region. */

@@ -133,8 +133,9 @@ export class HostCluster {
     const [cluster] = held;
     if (cluster !== undefined) {
       if (held.size > 1) throw new Error(`The disks of this host belong to different clusters: ${[...held].join(', ')}`);
-      const record = { cluster, whole: true, served: true, settings };
       const [survey] = await surveyDrives(config.drives.map((drive) => drive.path ?? ''));
+      const isRestricted = survey?.record?.writer.restrictsRdmaClients === true;
+      const record = { cluster, whole: true, served: true, ...(isRestricted && { restrictsRdmaClients: true }), settings };
       const stored = survey?.record !== undefined && survey.record.epoch > 1 ? survey.record : undefined;
       return this.#adopt(config, stored === undefined ? record : withLayout(record, stored, node.file().wishes.hosts), follower);
     }
@@ -146,7 +147,7 @@ export class HostCluster {
     ];
     this.#report(problems);
     if (problems.some((problem) => problem !== '')) return false;
-    this.#save({ cluster: config.cluster.id, whole: false, served: false, settings });
+    this.#save({ cluster: config.cluster.id, whole: false, served: false, restrictsRdmaClients: true, settings });
     this.#log.info('forming a new cluster', { hosts: config.nodes.length, cluster: config.cluster.id });
     return true;
   }

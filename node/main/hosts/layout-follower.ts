@@ -78,10 +78,21 @@ export class LayoutFollower {
   commit(record: HostRecord): void {
     const parsed = parseNodeConfig(this.#node.file().text, record);
     if (parsed.kind === 'invalid') throw new Error(parsed.problems.map(describeProblem).join('; '));
+    const isJoining = this.#records.read() === undefined;
     if (record !== this.#records.read()) this.#records.save(record);
-    const { moves: _finished, cluster, ...rest } = this.#node.config();
+    const { moves: _finished, cluster, network: running, ...rest } = this.#node.config();
     const { layout, sets, moves, nodes } = parsed.config;
-    this.#node.setLayout({ ...rest, cluster: { ...cluster, id: record.cluster }, layout, sets, nodes, ...(moves && { moves }) });
+    // The record decides which RDMA clients are served. A host that joins has not started its data plane.
+    const network = isJoining ? parsed.config.network : running;
+    this.#node.setLayout({
+      ...rest,
+      ...(network && { network }),
+      cluster: { ...cluster, id: record.cluster },
+      layout,
+      sets,
+      nodes,
+      ...(moves && { moves }),
+    });
   }
 
   /** Returns what keeps the layout from changing, if anything. */

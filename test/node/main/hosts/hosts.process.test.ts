@@ -4,7 +4,7 @@ import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node
 import path from 'node:path';
 import { test } from 'node:test';
 import { CreateBucketCommand, GetObjectCommand, PutObjectCommand } from '@aws-sdk/client-s3';
-import { type HostRecord, hostRecordPath } from '../../../../node/config/host/record.ts';
+import { type HostRecord, hostRecordPath, readHostRecord } from '../../../../node/config/host/record.ts';
 import { type Finished, openlake, openlakeShell } from '../../../cluster/cluster.ts';
 import { blocksOf, commandsOf, inlineCommand } from '../../../cluster/users-page.ts';
 import { temporaryFolder } from '../../engine/node-process.ts';
@@ -101,6 +101,16 @@ test('hosts form a cluster, serve without one of them, and take no blank disk fo
     await third.says(READY);
     assert.ok(!isBlank(third));
     assert.equal(await read(third), 'kept');
+  });
+
+  await context.test('every record says that only declared RDMA clients are served, also one that was rebuilt from the disks', async () => {
+    const restrictions = () => hosts.map(({ file }) => readHostRecord(file)?.restrictsRdmaClients);
+    assert.deepEqual(restrictions(), [true, true, true, true]);
+    await Promise.all(hosts.map((host) => host.end('SIGTERM')));
+    for (const { file } of hosts) rmSync(hostRecordPath(file));
+    for (const host of hosts) host.start();
+    for (const host of hosts) await host.says(READY);
+    assert.deepEqual(restrictions(), [true, true, true, true]);
   });
 
   await context.test('a file that describes another cluster changes nothing', async () => {
