@@ -44,6 +44,8 @@ export type NodeState = {
   /** What the RDMA NICs are used for, unless they all do the same. */
   nicUses?(): string | undefined;
   newRdmaDevices?(): NewDevicesView | undefined;
+  /** The roles that any token of a provider can assume, by the identities that the node read last. */
+  unrestrictedRoles?(): readonly string[];
   /** Asks the other nodes about their drives. Those that do not report are absent. */
   peerDrives?(): Promise<PeerDrives>;
   /** Asks the other nodes too. */

@@ -240,6 +240,8 @@ export const InfoView = Type.Object(
     spares: Type.Optional(Type.Array(Type.Object({ path: Type.String(), problem: Type.String() }, closed))),
     /** The linked buckets that the node leads, if any. */
     links: Type.Optional(Type.Array(LinkView)),
+    /** The roles that any token of an OpenID provider can assume, if any. */
+    unrestrictedRoles: Type.Optional(Type.Array(Type.String())),
     cluster: Type.Object({ id: Type.String(), name: Type.String(), bootstrapped: Type.Boolean() }, closed),
   },
   closed,
@@ -270,6 +272,8 @@ export const CacheView = Type.Object(
 export const BucketView = Type.Object(
   {
     name: Type.String(),
+    /** Its value of the label `bucket` in metrics. */
+    metricsLabel: Type.String(),
     /** Current versions and their logical size. */
     objects: Type.Number(),
     bytes: Type.Number(),

@@ -33,6 +33,8 @@ export const S3 = Type.Object(
     website_domains: Type.Optional(Type.Array(Name, { maxItems: 16 })),
     /** Whether `/metrics`, which needs no token, names the [busiest users](docs/operating/monitoring.md#load-by-user-and-bucket). */
     user_metrics: Type.Optional(Type.Boolean({ fallback: false })),
+    /** Whether `/metrics` names buckets. Otherwise each has a [pseudonym](docs/operating/monitoring.md#bucket-names). */
+    bucket_metrics: Type.Optional(Type.Boolean({ fallback: false })),
   },
   live,
 );
@@ -86,7 +88,10 @@ export const Network = Type.Object(
     rdma: Type.Optional(Type.Enum(['auto', 'off', 'required'], { fallback: 'auto' })),
     /** Devices or network interfaces that RDMA may use, whatever their speed. If absent, the fastest that reach the client or node. */
     rdma_devices: Type.Optional(Type.Array(Type.String({ minLength: 1, maxLength: 63 }), { minItems: 1, maxItems: 64 })),
-    /** CIDR ranges of the RDMA clients that the node may connect to. If absent, any address. */
+    /**
+     * CIDR ranges of the [RDMA clients](docs/operating/rdma.md#client-networks) that the node may connect to. If absent, only loopback
+     * addresses in a new cluster, and otherwise any.
+     */
     rdma_client_networks: Type.Optional(
       Type.Array(Type.String({ pattern: CIDR_PATTERN, expected: 'a CIDR range such as 10.2.0.0/16' }), { minItems: 1, maxItems: 64 }),
     ),

@@ -4,6 +4,7 @@ import { every } from '../engine/clock.ts';
 import { EngineError } from '../engine/errors.ts';
 import type { IamService } from '../iam/calls.ts';
 import { MAINTENANCE_INTERVAL_MS } from '../identity/identity-store.ts';
+import { unrestrictedRoles } from '../identity/unrestricted-roles.ts';
 import { messageOf } from '../text/message-of.ts';
 import type { Log } from './log.ts';
 
@@ -30,4 +31,8 @@ export function maintainIdentities(
   };
   repeat(() => identities.maintain(warn));
   repeat(() => revocations.maintain());
+  // The status names these roles from the cache, which an idle node would otherwise refresh only once a minute.
+  repeat(async () => {
+    if (unrestrictedRoles(identities.cached).length > 0) await identities.read();
+  });
 }

@@ -21,6 +21,7 @@ import { type Engine, startEngine } from '../engine/engine.ts';
 import { engineConfig, liveConfig } from '../engine/engine-config.ts';
 import type { IamAdmin } from '../iam/admin-routes.ts';
 import type { IamService } from '../iam/calls.ts';
+import { unrestrictedRoles } from '../identity/unrestricted-roles.ts';
 import { whyNotSuccessor } from '../layout/succession.ts';
 import { ControlCounters } from '../metrics/control-counters.ts';
 import { Overview } from '../overview/overview.ts';
@@ -370,6 +371,7 @@ export class StorageNode {
       status: async () => amongMembers(await started().status(), this.#config),
       network: () => this.#network.view(),
       nicUses: () => this.#nicUses,
+      unrestrictedRoles: () => (this.#iam === undefined ? [] : unrestrictedRoles(this.#iam.identities.cached)),
       newRdmaDevices: () => this.#devices?.found(),
       peerDrives: () => this.#overview.peerDrives(),
       clusterLoad: async () => (await this.#overview.clusterStatus()).load,

@@ -5,6 +5,7 @@ import { summarizeRebalance } from '../layout/progress.ts';
 import type { Layout } from '../layout/succession.ts';
 import { writtenOffSets } from '../layout/write-off.ts';
 import { summarizeTransfers } from '../text/transfer-summary.ts';
+import { accessProblems } from './access-problems.ts';
 import { activitiesOf } from './activities.ts';
 import { bucketProblems } from './bucket-problems.ts';
 import { capacityOf } from './capacity.ts';
@@ -44,7 +45,7 @@ export function assess({ nowMs, site, layout, members: observations, traffic }: 
   );
   const facts: Facts = { nowMs, site, members, sets, rebalance: summarizeRebalance(layout, moves) };
   const tolerance = { writes: clusterTolerance(sets, 'writes'), reads: clusterTolerance(sets, 'reads') };
-  const problems = [...nodeProblems(facts), ...slowProblems(facts), ...storageProblems(facts), ...bucketProblems(facts)];
+  const problems = [nodeProblems, slowProblems, storageProblems, bucketProblems, accessProblems].flatMap((find) => find(facts));
   return {
     timeMs: nowMs,
     ...verdictOf(facts, tolerance),

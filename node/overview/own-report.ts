@@ -66,6 +66,7 @@ export function ownReport(sources: Sources, status: EngineStatus | undefined, cu
     drives: config.drives.flatMap(viewDrive),
     rebalance: status?.rebalance.map((set) => viewSet(set, names)) ?? [],
     links: viewLinks(status ?? {}),
+    unrestrictedRoles: [...(state.unrestrictedRoles?.() ?? [])],
     transfers: status === undefined ? [] : state.recentTransfers(status),
     load: load.report(),
     ...(memoryShortage && { memoryShortage }),

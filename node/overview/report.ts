@@ -95,6 +95,8 @@ export const Report = Type.Object({
   rebalance: RebalanceView.properties.sets,
   /** The linked buckets that it leads. */
   links: Type.Optional(Type.Array(LinkView)),
+  /** The roles that any token of an OpenID provider can assume. */
+  unrestrictedRoles: Type.Optional(Type.Array(Type.String())),
   /** Of the recent period. */
   transfers: Type.Optional(Type.Array(TransferView)),
   /** Of the last seconds. */

@@ -150,6 +150,14 @@ export const Service = Type.Object(
         description: 'Interval at which nodes deliver buffered log records to buckets, including server access logs. Defaults to 60.',
       }),
     ),
+    bucketMetrics: Type.Optional(
+      Type.Boolean({
+        nodeKey: 's3.bucket_metrics',
+        description:
+          'Whether metrics name buckets instead of giving each a pseudonym. Anyone who can reach the admin port can read them. ' +
+          'Defaults to `false`. A change restarts no pod.',
+      }),
+    ),
     userMetrics: Type.Optional(
       Type.Boolean({
         nodeKey: 's3.user_metrics',

@@ -2,6 +2,7 @@
  * The status of an OpenLakeCluster: permanent decisions (ID, members, layout, bootstrap) and the latest observations (sets, conditions).
  */
 import { Type } from 'typebox';
+import { MAX_UNRESTRICTED_ROLES } from '../../node/text/unrestricted-roles.ts';
 import { MAX_MOVES } from '../../node/layout/moves.ts';
 import { PoolStatus, RebalanceStatus } from './rebalance.ts';
 import { TransferStatus } from './transfers.ts';
@@ -212,6 +213,12 @@ export const StatusSchema = Type.Object(
     ),
     links: Type.Optional(
       Type.Array(Link, { maxItems: MAX_LINKS, description: 'The first 100 linked buckets, beginning with those that have a reason.' }),
+    ),
+    unrestrictedRoles: Type.Optional(
+      Type.Array(Type.String({ maxLength: 64 }), {
+        maxItems: MAX_UNRESTRICTED_ROLES,
+        description: 'The first 100 IAM roles whose trust policy admits an OpenID provider without a condition that identifies the caller.',
+      }),
     ),
     transfers: Type.Optional(TransferStatus),
     rollout: Type.Optional(Rollout),

@@ -8,6 +8,7 @@ import { causeOf, SLOW_REMEDIES, slowEvidence, slowPart } from '../../node/text/
 import { textTable } from '../../node/text/table.ts';
 import { formatTimestamp } from '../../node/text/time.ts';
 import { transferLines } from '../../node/text/transfer-summary.ts';
+import { mergeRoleNames, unrestrictedLines } from '../../node/text/unrestricted-roles.ts';
 import { dataPaths } from '../local/directory/paths.ts';
 import { type DriveReport, localStatus, type NodeReport, type StatusReport, withLoad } from '../local/status.ts';
 import { type Command, DATA_OPTION, parseOptions, print, UsageError } from './command.ts';
@@ -73,6 +74,7 @@ function describe(report: StatusReport): string {
           `unrecoverable: at least ${count(unrecoverable, 'object')} cannot be read: restore from a backup what GET /v1/heal lists, and delete the listed versions`,
         ]),
     ...slowLines(report),
+    ...unrestrictedLines(mergeRoleNames(report.nodes.map(({ unrestrictedRoles }) => unrestrictedRoles))),
     '',
     textTable([
       ['NODE', 'ID', 'STATE', 'PID', 'RESTARTS', 'S3', 'ENGINE', 'DRIVES'],

@@ -57,6 +57,8 @@ export type NodeReport = {
   readonly drives: readonly DriveReport[];
   /** The linked buckets that it leads, if any. */
   readonly links?: readonly LinkView[];
+  /** The roles that any token of an OpenID provider can assume. */
+  readonly unrestrictedRoles?: readonly string[];
   /** Its bytes of the recent period by path and reason. Absent if it does not report them. */
   readonly transfers?: readonly TransferCount[];
   readonly log: string;
@@ -200,6 +202,7 @@ async function nodeReport(
     rdma: info.rdma ?? null,
     drives: info.drives.map(driveReport),
     ...(info.links && { links: info.links }),
+    ...(info.unrestrictedRoles && { unrestrictedRoles: info.unrestrictedRoles }),
     ...(info.transfers && { transfers: info.transfers }),
   };
 }

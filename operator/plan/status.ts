@@ -1,6 +1,7 @@
 /** Builds the complete status of a cluster from the observations and decisions of one pass. apply/status.ts writes it if it changed. */
 
 import { isTooOld } from '../../node/text/release.ts';
+import { mergeRoleNames } from '../../node/text/unrestricted-roles.ts';
 import type { ClusterSpec } from '../api/cluster.ts';
 import { consolePortOf, publicUrlsOf } from '../api/console.ts';
 import type { ConditionType, Reason } from '../api/reasons.ts';
@@ -73,6 +74,7 @@ export function buildStatus(input: StatusInput): ClusterStatus {
     ...versionOf(input),
     ...(input.candidates.length === 0 ? {} : { candidates: [...input.candidates].slice(0, 50) }),
     ...linksOf(input),
+    ...unrestrictedRolesOf(input),
     ...transfersOf(input),
     ...deadline,
     ...(input.rollout === undefined ? {} : { rollout: input.rollout }),
@@ -112,6 +114,13 @@ function linksOf({ members, cluster, nowMs }: StatusInput): Pick<ClusterStatus, 
   const reports = members.map(({ answer }) => answer?.info && (answer.info.links ?? []));
   const links = describeLinks({ reports, previous: cluster.status.links ?? [], nowMs });
   return links.length === 0 ? {} : { links };
+}
+
+/** While no member answers, the last list stays. */
+function unrestrictedRolesOf({ members, cluster }: StatusInput): Pick<ClusterStatus, 'unrestrictedRoles'> {
+  const reports = members.flatMap(({ answer }) => answer?.info ?? []).map(({ unrestrictedRoles }) => unrestrictedRoles);
+  const unrestrictedRoles = mergeRoleNames(reports.length === 0 ? [cluster.status.unrestrictedRoles] : reports);
+  return unrestrictedRoles.length === 0 ? {} : { unrestrictedRoles };
 }
 
 function transfersOf({ members, cluster, nowMs }: StatusInput): Pick<ClusterStatus, 'transfers'> {

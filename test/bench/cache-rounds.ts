@@ -51,7 +51,7 @@ export async function measureBeside(store: Store, workload: Workload, words: rea
 
 /** A round of PUTs. A cache also acknowledges what it does not store, which costs less, so this throws unless the drives took it all. */
 export async function measureStored(store: RunningStore, workload: Workload, feature: CacheFeature, seconds: number): Promise<Figures> {
-  const read = (): ReturnType<typeof cacheTotals> => cacheTotals(store.admins ?? [], bucketOf(feature));
+  const read = (): ReturnType<typeof cacheTotals> => cacheTotals(store.admins ?? []);
   const before = await read();
   const figures = await measure(store, workload, seconds);
   const after = await read();

@@ -16,7 +16,7 @@ type Env = Readonly<Record<string, string>>;
 
 const resource = join(scratchFolder('openlake-attribution-'), 'cluster.yaml');
 const minimal = readFileSync(new URL('../../crds/examples/minimal.yaml', import.meta.url), 'utf8');
-writeFileSync(resource, `${minimal}  service:\n    userMetrics: true\n`);
+writeFileSync(resource, `${minimal}  service:\n    bucketMetrics: true\n    userMetrics: true\n`);
 const cluster = await startCluster(resource);
 after(() => cluster[Symbol.asyncDispose]());
 const { nodes } = await cluster.waitHealthy();

@@ -68,6 +68,7 @@ export const CLUSTER_SAMPLES: readonly object[] = [
       accessLog: 'All',
       accessLogBucket: 'logs/all/',
       logDeliverySeconds: 60,
+      bucketMetrics: true,
       userMetrics: true,
       maxConnections: 10_000,
     },

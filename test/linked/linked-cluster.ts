@@ -48,7 +48,7 @@ export function remoteAt(name: string, endpoint: string, more: object = {}): obj
 /** Writes the minimal cluster with these remotes, and returns the file's path. */
 export function writeResource(folder: string, { remotes, secrets }: Declared): string {
   const minimal = parse(readSource('crds/examples/minimal.yaml')) as { readonly spec: object };
-  const documents = [{ ...minimal, spec: { ...minimal.spec, remotes } }, ...secrets];
+  const documents = [{ ...minimal, spec: { ...minimal.spec, service: { bucketMetrics: true }, remotes } }, ...secrets];
   const file = join(folder, 'cluster.yaml');
   writeFileSync(file, documents.map((document) => JSON.stringify(document)).join('\n---\n'));
   return file;

@@ -25,7 +25,7 @@ let cluster: TestCluster;
 before(async () => {
   const resource = join(scratchFolder('openlake-windows-'), 'cluster.yaml');
   const minimal = readFileSync(new URL('../../crds/examples/minimal.yaml', import.meta.url), 'utf8');
-  writeFileSync(resource, `${minimal}  service:\n    userMetrics: true\n`);
+  writeFileSync(resource, `${minimal}  service:\n    bucketMetrics: true\n    userMetrics: true\n`);
   cluster = await startCluster(resource);
   await cluster.waitHealthy();
 });

@@ -190,7 +190,8 @@ def identity_provider(cluster, tmp_path):
 
 def test_a_web_identity_reads_the_prefix_of_its_role(identity_provider, s3, bucket, bucket_url, tmp_path, monkeypatch):
     (provider, token), iam, data = identity_provider, botocore.session.Session().create_client("iam"), os.urandom(13 << 20)
-    trust = policy(Principal={"Federated": provider}, Action="sts:AssumeRoleWithWebIdentity")
+    is_trainer = {"StringEquals": {f"{provider.partition('/')[2]}:sub": "trainer"}}
+    trust = policy(Principal={"Federated": provider}, Action="sts:AssumeRoleWithWebIdentity", Condition=is_trainer)
     role = iam.create_role(RoleName=bucket, AssumeRolePolicyDocument=trust)["Role"]["Arn"]
     reading = policy(Action="s3:GetObject", Resource=f"arn:aws:s3:::{bucket}/open/*")
     iam.put_role_policy(RoleName=bucket, PolicyName="read", PolicyDocument=reading)

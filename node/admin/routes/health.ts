@@ -7,6 +7,7 @@ import { Type } from 'typebox';
 import { wallMs } from '../../engine/clock.ts';
 import { slownessOf } from '../../layout/slow-members.ts';
 import { renderMetrics } from '../../metrics/registry.ts';
+import { withBucketLabels } from '../bucket-labels.ts';
 import { bucketSamples } from '../bucket-samples.ts';
 import { memorySamples } from '../memory-samples.ts';
 import type { NodeState } from '../node-state.ts';
@@ -60,7 +61,7 @@ export function addHealthRoutes(server: TypedServer, state: NodeState): void {
       ...(status === undefined ? [] : transferSamples(status, state.config())),
       ...(status === undefined ? [] : [...engineSamples(status), ...(await bucketSamples(state, status))]),
     ];
-    const { contentType, text } = await renderMetrics(samples);
+    const { contentType, text } = await renderMetrics(withBucketLabels(samples, state.config()));
     return await reply.type(contentType).send(text);
   });
 }

@@ -6,6 +6,7 @@ import { recommendedMemoryBytes } from '../../config/memory.ts';
 import type { EngineStatus, RdmaStatus } from '../../engine/addon.ts';
 import { slotOf } from '../../engine/engine-config.ts';
 import { readFrames } from '../../rdma/frames.ts';
+import { bucketLabel } from '../bucket-labels.ts';
 import { BucketNames } from '../bucket-names.ts';
 import { viewCache } from '../caches.ts';
 import { counterOf, hintsHeld, viewHeal } from '../heal.ts';
@@ -52,6 +53,7 @@ export function addViewRoutes(server: TypedServer, state: NodeState): void {
       const recommended = recommendedMemoryBytes(config.drives);
       const memoryShortage = shortageOf(config, status);
       const links = viewLinks(status);
+      const unrestrictedRoles = [...(state.unrestrictedRoles?.() ?? [])];
       const newDevices = state.newRdmaDevices?.();
       return {
         node: { id: config.node.id, name: config.node.name },
@@ -68,6 +70,7 @@ export function addViewRoutes(server: TypedServer, state: NodeState): void {
         drives: viewDrives(state, status).filter(({ index }) => config.drives[index]?.spare !== true),
         ...(status.spares.length === 0 ? {} : { spares: [...status.spares] }),
         ...(links.length > 0 && { links }),
+        ...(unrestrictedRoles.length > 0 && { unrestrictedRoles }),
         cluster: { id: config.cluster.id, name: config.cluster.name, bootstrapped: state.isBootstrapped() },
       };
     },
@@ -102,7 +105,8 @@ export function addViewRoutes(server: TypedServer, state: NodeState): void {
     const { buckets, missingSets } = await state.usage();
     const views = buckets.map(({ maxObjects = null, maxBytes = null, cache, ...usage }) => {
       const aliases = { olderVersions: usage.noncurrentVersions, olderVersionBytes: usage.noncurrentVersionBytes };
-      return { ...usage, ...aliases, maxObjects, maxBytes, ...(cache && { cache: viewCache(cache) }) };
+      const metricsLabel = bucketLabel(usage.name, state.config());
+      return { ...usage, ...aliases, metricsLabel, maxObjects, maxBytes, ...(cache && { cache: viewCache(cache) }) };
     });
     return { buckets: views, missingSets };
   });

@@ -2,8 +2,8 @@
 import { rootArn } from '../../identity/arns.ts';
 import { listEntities, type Role, withEntity, withoutEntity } from '../../identity/identities.ts';
 import { findPrincipal, legacyFields } from '../../identity/people.ts';
+import { readNewTrustPolicy } from '../../policy/federated-trust.ts';
 import { parseName } from '../../policy/principals.ts';
-import { readTrustPolicy } from '../../policy/trust-policy.ts';
 import { formatTimestamp } from '../../text/time.ts';
 import { roleContent, tagsContent } from '../contents.ts';
 import { lengthOf, readDocument } from '../documents.ts';
@@ -123,7 +123,7 @@ export const roles = [
 /** An unknown principal is rejected: a later entity of that name could assume the role, and a mistyped Deny would deny nothing. */
 function readTrust(trust: string, context: Context): Pick<Role, 'trust' | 'trustBindings'> {
   const { account } = context;
-  const statements = readDocument(() => readTrustPolicy(trust));
+  const statements = readDocument(() => readNewTrustPolicy(trust));
   if (lengthOf([trust]) > MAX_BYTES) throw limitExceeded('ACLSizePerRole', MAX_BYTES);
   const principals = statements.flatMap(({ names }) => names.filter(({ kind }) => kind === 'AWS').map(({ name }) => name));
   const bindings = principals

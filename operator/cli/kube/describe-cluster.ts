@@ -3,6 +3,7 @@
 import { formatDuration } from '../../../node/text/duration.ts';
 import { textTable } from '../../../node/text/table.ts';
 import { transferLines } from '../../../node/text/transfer-summary.ts';
+import { unrestrictedLines } from '../../../node/text/unrestricted-roles.ts';
 import { type ConditionType, type Reason, reasons } from '../../api/reasons.ts';
 import { type ClusterLink, type ClusterStatus, type Condition, MAX_LINKS, type MemberStatus } from '../../api/status.ts';
 import type { RawCluster } from '../../observe/observe.ts';
@@ -47,7 +48,7 @@ export function describeCluster({ metadata, status }: RawCluster, warnings: read
     `${title}: ${summary(status)}`,
     ...(status.endpoints?.s3 === undefined ? [] : [`S3 at ${status.endpoints.s3}, cluster id ${status.clusterId}`]),
     ...(status.masterKeys === undefined ? [] : [`master key for new objects: ${status.masterKeys[0]}`]),
-    ...section('Needs attention', attention),
+    ...section('Needs attention', [...attention, ...unrestrictedLines(status.unrestrictedRoles)]),
     ...section(
       'Ineligible nodes',
       (status.candidates ?? []).map(({ nodeName, reason }) => `${nodeName}: ${reason}`),

@@ -28,7 +28,7 @@ async function createBucket(store: Store, parts: Parts): Promise<void> {
 }
 
 async function openlakeTraffic(admins: readonly string[]): Promise<Traffic> {
-  const total = await cacheTotals(admins, BUCKET);
+  const total = await cacheTotals(admins);
   return { reads: total('hits_total'), readBytes: total('read_bytes_total'), writtenBytes: total('written_bytes_total') };
 }
 

@@ -159,8 +159,13 @@ export class Account implements AsyncDisposable {
   }
 
   #trust(AWS: string): string {
-    const Principal = { AWS, Federated: this.arn(`oidc-provider/${this.#provider}`) };
-    return JSON.stringify({ Statement: { Effect: 'Allow', Principal, Action: ['sts:AssumeRole', 'sts:AssumeRoleWithWebIdentity'] } });
+    const web = { Principal: { Federated: this.arn(`oidc-provider/${this.#provider}`) }, Action: 'sts:AssumeRoleWithWebIdentity' };
+    const Condition = { StringLike: { [`${this.#provider}:sub`]: 'system:serviceaccount:ml:*' } };
+    const statements = [
+      { Principal: { AWS }, Action: 'sts:AssumeRole' },
+      { ...web, Condition },
+    ];
+    return JSON.stringify({ Statement: statements.map((statement) => ({ Effect: 'Allow', ...statement })) });
   }
 
   async #fill(bucket: string): Promise<Bucket> {

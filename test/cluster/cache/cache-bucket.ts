@@ -1,6 +1,7 @@
 /** For tests of cache buckets: a cluster that supports them, and a checker of their guarantee. */
 import assert from 'node:assert/strict';
 import { hash, randomBytes } from 'node:crypto';
+import { bucketLabel } from '../../../node/admin/bucket-labels.ts';
 import type { NodeConfig } from '../../../node/config/schema.ts';
 import type { ClusterShape } from '../../node/engine/node-process.ts';
 import { waitUntil } from '../../support/wait.ts';
@@ -30,8 +31,10 @@ export async function cacheCluster(more: Partial<NodeConfig> = {}, shape: Partia
   assert.ok(send !== undefined);
   await waitForCacheSupport(senders);
   const admins = cluster.configs.map(({ listen }) => `http://${listen.admin}`);
+  const [config = assert.fail('no node')] = cluster.configs;
+  const totals = (bucket: string): Promise<CacheTotals> => cacheTotals(admins, bucketLabel(bucket, config));
   const kept = stack.move();
-  return { ...cluster, send, senders, totals: (bucket) => cacheTotals(admins, bucket), [Symbol.asyncDispose]: () => kept.disposeAsync() };
+  return { ...cluster, send, senders, totals, [Symbol.asyncDispose]: () => kept.disposeAsync() };
 }
 
 /** `env` holds the credentials. The clients are closed with `stack`. */

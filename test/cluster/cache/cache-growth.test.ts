@@ -41,7 +41,7 @@ test('a cache bucket follows replacement and growth', async (context) => {
     await bucket.writeUntilStored(senders, KEYS, SIZE_BYTES);
     assert.deepEqual(await listKeys(send, 'blocks', ''), KEYS);
     for (const { name, endpoints } of (await cluster.status()).nodes) {
-      const objects = async (): Promise<number> => (await cacheTotals([endpoints.admin], 'blocks'))('objects');
+      const objects = async (): Promise<number> => (await cacheTotals([endpoints.admin]))('objects');
       await waitUntil(`${name} to hold objects`, async () => (await objects().catch(() => 0)) > 0);
     }
   };

@@ -62,8 +62,12 @@ test('many identities', UNLESS_HUNG, async (context) => {
   await context.test(`${PODS} pods assume a role at once on one node, with keys or with tokens, and none is refused`, async () => {
     const provider = await admin.call('CreateOpenIDConnectProvider', { Url: issuer.url, 'ClientIDList.member.1': 'openlake' });
     const Federated = textIn(provider, 'OpenIDConnectProviderArn');
-    const Principal = { Federated, AWS: Federated.split(':')[4] };
-    const trust = policyOf({ Effect: 'Allow', Action: ['sts:AssumeRole', 'sts:AssumeRoleWithWebIdentity'], Principal });
+    const Condition = { StringEquals: { [`${issuer.url.replace('https://', '')}:sub`]: 'pod' } };
+    const Statement = [
+      { Effect: 'Allow', Action: 'sts:AssumeRole', Principal: { AWS: Federated.split(':')[4] } },
+      { Effect: 'Allow', Action: 'sts:AssumeRoleWithWebIdentity', Principal: { Federated }, Condition },
+    ];
+    const trust = JSON.stringify({ Version: '2012-10-17', Statement });
     const RoleArn = textIn(await admin.call('CreateRole', { RoleName: 'job', AssumeRolePolicyDocument: trust }), 'Arn');
     const bursts = [
       { action: 'AssumeRole', keys: employees, words: {} },

@@ -15,6 +15,7 @@ import {
   type S3ServiceException,
   UploadPartCommand,
 } from '@aws-sdk/client-s3';
+import { bucketLabel } from '../../../node/admin/bucket-labels.ts';
 import type { NodeConfig } from '../../../node/config/schema.ts';
 import { clusterConfigs, NodeProcess, temporaryFolder, until } from '../../node/engine/node-process.ts';
 import { waitForValue } from '../../support/wait.ts';
@@ -49,9 +50,13 @@ async function uses(config: NodeConfig, objects: number, bytes: number): Promise
   }, `${config.node.name} to say that the bucket has ${objects} objects with ${bytes} bytes`);
 }
 
-async function exportedQuota({ listen }: NodeConfig): Promise<string | undefined> {
-  const text = await (await fetch(`http://${listen.admin}/metrics`)).text();
-  return /^openlake_bucket_quota_bytes\{bucket="photos"\} (\d+)$/m.exec(text)?.[1];
+async function exportedQuota(config: NodeConfig): Promise<string | undefined> {
+  const text = await (await fetch(`http://${config.listen.admin}/metrics`)).text();
+  const series = `openlake_bucket_quota_bytes{bucket="${bucketLabel('photos', config)}"} `;
+  return text
+    .split('\n')
+    .find((line) => line.startsWith(series))
+    ?.slice(series.length);
 }
 
 async function put(client: S3Client, Key: string, bytes: number): Promise<void> {

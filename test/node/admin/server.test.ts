@@ -4,8 +4,10 @@ import { test } from 'node:test';
 import { Value } from 'typebox/value';
 import { NotStartedError } from '../../../node/admin/node-state.ts';
 import { BucketsView, ConfigView, HealView, InfoView, SetsView } from '../../../node/admin/schemas.ts';
+import { bucketLabel } from '../../../node/admin/bucket-labels.ts';
 import { createAdminServer } from '../../../node/admin/server.ts';
 import { metricDefinitions } from '../../../node/metrics/definitions.ts';
+import { sampleConfig } from '../config/sample-config.ts';
 import { healthyStatus, nodeState, sampleUsage, TOKEN } from './node-fixture.ts';
 
 const authorized = { authorization: `Bearer ${TOKEN}` };
@@ -76,7 +78,11 @@ test('the usage of buckets fits its schema', async () => {
   const usage = (await server.inject({ url: '/v1/buckets', headers: authorized })).json();
   assert.ok(Value.Check(BucketsView, usage), JSON.stringify(usage));
   const aliases = { olderVersions: 0, olderVersionBytes: 0 };
-  assert.deepEqual(usage, { buckets: [{ ...sampleUsage('photos', 3, 500), ...aliases, maxObjects: 10, maxBytes: 1000 }], missingSets: 0 });
+  const metricsLabel = bucketLabel('photos', sampleConfig());
+  assert.deepEqual(usage, {
+    buckets: [{ ...sampleUsage('photos', 3, 500), ...aliases, metricsLabel, maxObjects: 10, maxBytes: 1000 }],
+    missingSets: 0,
+  });
 });
 
 test('views fit their schemas and show the node', async () => {

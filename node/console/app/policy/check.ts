@@ -1,8 +1,8 @@
 /** Checks a policy with the server's validators, and finds the text that their message is about. */
 import { jsonLanguage } from '@codemirror/lang-json';
 import { readBucketPolicy } from '../../../policy/bucket-policy.ts';
+import { readNewTrustPolicy } from '../../../policy/federated-trust.ts';
 import { PolicyError } from '../../../policy/policy-error.ts';
-import { readTrustPolicy } from '../../../policy/trust-policy.ts';
 import { readUserPolicy } from '../../../policy/user-policy.ts';
 import type { PolicyKind } from './templates.ts';
 import { warningsOf } from './warnings.ts';
@@ -14,7 +14,7 @@ type Subject = { readonly kind: PolicyKind; readonly bucket: string; readonly ac
 export function problemOf(text: string, { kind, bucket, account }: Subject): Problem | undefined {
   try {
     if (kind === 'user') readUserPolicy(text);
-    if (kind === 'trust') readTrustPolicy(text);
+    if (kind === 'trust') readNewTrustPolicy(text);
     // Only the server knows which principals exist, and the owner's ID.
     const ownerId = /"CanonicalUser"[\s:[]*"(\w+)"/.exec(text)?.[1] ?? '';
     if (kind === 'bucket') readBucketPolicy(text, { bucket, people: { account, ownerId, find: () => 'root' } });
