@@ -1250,6 +1250,9 @@ spec:
                       minimum: 1
                       maximum: 86400
                       description: Interval at which nodes deliver buffered log records to buckets, including server access logs. Defaults to 60.
+                    bucketMetrics:
+                      type: boolean
+                      description: Whether metrics name buckets instead of giving each a pseudonym. Anyone who can reach the admin port can read them. Defaults to `false`. A change restarts no pod.
                     userMetrics:
                       type: boolean
                       description: Whether the metrics of each node name its 20 busiest users and roles. Anyone who can reach the admin port can read them. Defaults to `false`. A change restarts no pod.
@@ -2320,6 +2323,13 @@ spec:
                       - lastUpdateTime
                   maxItems: 100
                   description: The first 100 linked buckets, beginning with those that have a reason.
+                unrestrictedRoles:
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 64
+                  maxItems: 100
+                  description: The first 100 IAM roles whose trust policy admits an OpenID provider without a condition that identifies the caller.
                 transfers:
                   type: object
                   properties:
