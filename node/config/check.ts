@@ -11,6 +11,7 @@
 
 import { isIP } from 'node:net';
 import { readDuration } from '../text/duration.ts';
+import { findPasted } from '../text/pasted.ts';
 import { readSize } from '../text/size.ts';
 import { expectedKey, shownKey } from './nearest-key.ts';
 
@@ -25,6 +26,10 @@ export class Unshown {
     this.text = text;
   }
 }
+
+const UNKNOWN_KEY = new Unshown(' is an unknown key');
+
+export const isUnknownKey = ({ value }: Problem): boolean => value === UNKNOWN_KEY;
 
 /** A longer list helps no user, and a file crafted to have a million problems must not take long. */
 const MAX_PROBLEMS = 100;
@@ -139,7 +144,7 @@ export function unknownKey(key: string, at: { readonly schema: Schema; readonly 
   const { schema, path, root = schema } = at;
   return {
     path: join(path, shownKey(key)),
-    value: new Unshown(' is an unknown key'),
+    value: UNKNOWN_KEY,
     expected: expectedKey(key, { known: Object.keys(schema.properties ?? {}), elsewhere: placesOf(key, root) }),
   };
 }
@@ -276,5 +281,6 @@ function join(path: string, key: string): string {
 function show(value: unknown): string {
   if (typeof value === 'bigint') return value.toString();
   const text = JSON.stringify(value) ?? String(value);
-  return text.length > 120 ? `${text.slice(0, 117)}...` : text;
+  const pasted = findPasted(text);
+  return `${text.length > 120 ? `${text.slice(0, 117)}...` : text}${pasted === undefined ? '' : `, with ${pasted.name}`}`;
 }

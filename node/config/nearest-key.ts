@@ -4,13 +4,16 @@
  * The user may have written a secret in place of a key, so a key is quoted only if it looks like one.
  */
 import leven from 'leven';
+import { findPasted } from '../text/pasted.ts';
 
 /** Longer ones are no misspelt keys of ours, and comparing them would take long. */
 const MAX_KEY_CHARACTERS = 31;
 
 /** The key as a message may name it. */
 export function shownKey(key: string): string {
-  return key.length <= MAX_KEY_CHARACTERS && /^[A-Za-z][-\w ./]*$/.test(key) ? key : `(a key of ${key.length} characters)`;
+  if (key.length <= MAX_KEY_CHARACTERS && /^[A-Za-z][-\w ./]*$/.test(key)) return key;
+  const pasted = findPasted(key);
+  return `(a key of ${key.length} characters${pasted === undefined ? '' : `, with ${pasted.name}`})`;
 }
 
 /** The nearest of the known keys, else where this one belongs, else all known ones. */

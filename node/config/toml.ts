@@ -5,6 +5,7 @@
  * message gives the position of a syntax error, never the text: the line may contain a secret.
  */
 import { parse, TomlError } from 'smol-toml';
+import { findPasted } from '../text/pasted.ts';
 import { type Problem, Unshown } from './check.ts';
 
 /** Twice the largest cluster (128 nodes with 64 drives in 4096 sets); the slowest text of this length takes under a second. */
@@ -15,12 +16,8 @@ const MAX_DEPTH = 16;
 /** Before the text of an included file, so that a message can name it. */
 const FILE_MARK = '#: file ';
 
-/** Look-alike characters that come from pasting out of web pages and documents. */
-const pasted: readonly (readonly [RegExp, string])[] = [
-  [/[\u2018-\u201f\u00ab\u00bb]/, 'a typographic quote; enclose strings in " or \''],
-  [/[\u00a0\u2000-\u200b\u202f\u3000\ufeff]/, 'a non-ASCII space; use a plain space'],
-  [/\ufffd/, 'a character that is not UTF-8; save the file as UTF-8'],
-];
+/** The parts of a line in which any character is text. */
+const STRINGS_AND_COMMENT = /"(?:[^"\\]|\\.)*"|'[^']*'|#.*/g;
 
 /** Separates a configuration from the later keys (later-keys.ts), which may repeat its tables. */
 const LATER_MARK = '\n#: later keys\n';
@@ -76,10 +73,13 @@ export function appendFile(text: string, included: { readonly name: string; read
 function reasonOf(text: string, { message, line, column }: TomlError): string {
   // After the first line comes a piece of the text.
   const reason = message.replace(/\n[\s\S]*$/, '').replace(/^Invalid TOML document: /, '');
+  const source = text.split('\n', line)[line - 1] ?? '';
   // Empty at the end of the line, which to the parser is a control character like any other.
-  const found = text.split('\n', line)[line - 1]?.charAt(column - 1) ?? '';
+  const found = source.charAt(column - 1);
+  const pasted = findPasted(found) ?? findPasted(source.replace(STRINGS_AND_COMMENT, ''));
+  if (pasted !== undefined) return `the line has ${pasted.name}; ${pasted.remedy}`;
   if (found === '' && reason.startsWith('control characters')) return 'the closing quote is missing';
-  return pasted.find(([characters]) => characters.test(found))?.[1] ?? reason;
+  return found === '\ufffd' ? 'a character that is not UTF-8; save the file as UTF-8' : reason;
 }
 
 function placeOf(text: string, { line, column }: TomlError): string {

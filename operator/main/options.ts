@@ -1,10 +1,8 @@
 /** The options of the operator's process, from its arguments, the environment variables of its Deployment, and its service account. */
 import { existsSync, readFileSync } from 'node:fs';
-import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { KubeConfig } from '@kubernetes/client-node';
-import { parse as parseYaml } from 'yaml';
-import { readTextFile } from '../../node/text/text-file.ts';
+import { loadKubeconfig } from '../kube/kubeconfig.ts';
 import { DEFAULT_HEALTH_ADDRESS } from './help.ts';
 
 export type OperatorOptions = {
@@ -45,9 +43,7 @@ export function readOptions(args: readonly string[], sources: OptionSources): Op
     if (!existsSync(OWN_NAMESPACE_FILE)) throw new Error('Cannot start outside of a cluster: expected --kubeconfig FILE');
     config.loadFromCluster();
   } else {
-    // On Windows, `kubectl config view --raw > FILE` writes UTF-16.
-    config.loadFromString(readTextFile(values.kubeconfig, { parse: parseYaml }));
-    config.makePathsAbsolute(path.dirname(values.kubeconfig));
+    loadKubeconfig(config, values.kubeconfig);
   }
   const own =
     existsSync(OWN_NAMESPACE_FILE) && values.kubeconfig === undefined ? readFileSync(OWN_NAMESPACE_FILE, 'utf8').trim() : undefined;

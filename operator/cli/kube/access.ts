@@ -1,13 +1,12 @@
 /** Chooses API server and namespace as kubectl does. */
 
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
 import path from 'node:path';
 import { KubeConfig } from '@kubernetes/client-node';
-import { parse as parseYaml } from 'yaml';
 import { messageOf } from '../../../node/text/message-of.ts';
-import { readTextFile } from '../../../node/text/text-file.ts';
 import { createClient, type KubeClient } from '../../kube/client.ts';
+import { loadKubeconfig, readKubeconfig } from '../../kube/kubeconfig.ts';
 import { LocalError } from '../../local/local-error.ts';
 
 export type Access = { readonly client: KubeClient; readonly config: KubeConfig; readonly namespace: string };
@@ -20,15 +19,17 @@ export function connect(options: {
 }): Access {
   const config = new KubeConfig();
   const named = options.kubeconfig ?? process.env['KUBECONFIG'];
+  const preset = path.join(homedir(), '.kube', 'config');
   // Without a kubeconfig, the library would fall back to an unauthenticated server on localhost.
-  if (named === undefined && !existsSync(path.join(homedir(), '.kube', 'config')))
+  if (named === undefined && !existsSync(preset))
     throw new LocalError('There is no kubeconfig: expected ~/.kube/config, KUBECONFIG or --kubeconfig FILE');
   try {
-    if (options.kubeconfig === undefined) config.loadFromDefault();
-    else {
-      config.loadFromString(readTextFile(options.kubeconfig, { parse: parseYaml }));
-      config.makePathsAbsolute(path.dirname(options.kubeconfig));
-    }
+    if (options.kubeconfig === undefined) {
+      // The library reads and merges these files, but would not name a pasted character.
+      const files = (named || preset).split(path.delimiter).filter((file) => statSync(file, { throwIfNoEntry: false })?.isFile());
+      for (const file of files) readKubeconfig(file);
+      config.loadFromDefault();
+    } else loadKubeconfig(config, options.kubeconfig);
   } catch (error) {
     throw new LocalError(`Cannot read the kubeconfig${named === undefined ? '' : ` ${named}`}: ${messageOf(error)}`);
   }

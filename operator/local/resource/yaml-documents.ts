@@ -17,6 +17,7 @@ import {
   Parser,
   parseAllDocuments,
 } from 'yaml';
+import { refusePastedYaml } from '../../api/pasted-yaml.ts';
 
 /** Levels of nesting. A resource has about ten. */
 const MAX_DEPTH = 64;
@@ -45,6 +46,7 @@ export function readYamlDocuments(source: string): YamlDocument[] {
   // A lone CR ends a line too, which the library does not know.
   const text = source.replaceAll('\r', '\n');
   checkSize(text);
+  refusePastedYaml(text);
   const lines = new LineCounter();
   const parsed = parseAllDocuments(text, { lineCounter: lines, uniqueKeys: false, prettyErrors: false, logLevel: 'error' });
   const documents = Array.isArray(parsed) ? parsed : [];

@@ -98,9 +98,22 @@ test('text that is not TOML is named by its line', () => {
 
 test('what came along with pasted text is named', () => {
   assert.deepEqual(problemsOf('[log]\nlevel = “info”\n'), [
-    'line 2, column 9: expected TOML (a typographic quote; enclose strings in " or \')',
+    'line 2, column 9: expected TOML (the line has a typographic quote (U+201C); enclose strings in " or \')',
   ]);
-  assert.deepEqual(problemsOf('[log]\nlevel =\u00a0"info"\n'), ['line 2, column 8: expected TOML (a non-ASCII space; use a plain space)']);
+  assert.deepEqual(problemsOf('[log]\nlevel =\u00a0"info"\n'), [
+    'line 2, column 8: expected TOML (the line has a no-break space (U+00A0); use a plain space)',
+  ]);
+  const pasted = [
+    ['\u00a0\u00a0level = "info"', 'U+00A0'],
+    ['level = "info"\u00a0# why', 'U+00A0'],
+    ['level = "info\u201d', 'U+201D'],
+    ['le\u200bvel = "info"', 'U+200B'],
+    ['delivery_seconds = 60\u2060', 'U+2060'],
+  ] as const;
+  for (const [line, code] of pasted) {
+    const [problem = ''] = problemsOf(`[log]\n${line}\n`);
+    assert.ok(problem.startsWith('line 2, ') && problem.includes(code), problem);
+  }
   assert.deepEqual(problemsOf('# all gone\n'), ['the whole file is empty: expected the configuration of a node; was the file truncated?']);
 });
 
