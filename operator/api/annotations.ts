@@ -51,5 +51,8 @@ export const DRIVES_WIPED_LABEL = `${GROUP}/drives-wiped`;
 /** On the resource, with the value `true`: a rollout deletes pods without a dry run of their successors. */
 export const SKIP_ADMISSION_CHECK: string = `${GROUP}/skip-admission-check`;
 
+/** On the resource, with the value `true`: the hosts allow settings that usual ones do not (plan/resource/conflicts.ts). */
+export const SKIP_HOST_CHECKS: string = `${GROUP}/skip-host-checks`;
+
 /** On a Node, set by GKE: the operation that it runs on the node. */
 export const GKE_OPERATION = 'gke-current-operation';

@@ -81,7 +81,11 @@ const table = {
   Valid: { place: 'SpecValid', impact: 'none' },
   NotEvaluated: { place: 'SpecValid', impact: 'see `Stalled` and `Reconciling`' },
   Invalid: { place: 'SpecValid', impact: 'changes are not applied; running pods are not affected' },
-  UnknownField: { place: 'SpecValid', impact: 'the part that has the field is refused; the rest of the spec is applied' },
+  UnknownField: {
+    place: 'SpecValid',
+    impact: 'the spec, or only the part that has the field, is not applied; running pods are not affected',
+  },
+  FieldsConflict: { place: 'SpecValid', impact: 'no pod is created or restarted with these fields; running pods are not affected' },
   PoolNotDrained: { place: 'SpecValid', impact: 'the removed pool keeps running' },
   DrivesHoldData: { place: 'SpecValid', impact: 'no pod starts until spec.adopt is set or the old identity Secret is deleted' },
   AdoptInUse: { place: 'SpecValid', impact: 'no pod starts' },

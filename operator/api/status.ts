@@ -169,6 +169,9 @@ export const Condition = Type.Object({
 const Wait = (description: string) =>
   Type.Object({ step: Type.String({ maxLength: 128 }), since: Type.String({ maxLength: 40, format: 'date-time' }) }, { description });
 
+/** Far more than a real spec has, and little enough that the resource still fits into etcd. */
+export const MAX_SPEC_LENGTH = 128 * 1024;
+
 export const StatusSchema = Type.Object(
   {
     observedGeneration: Type.Integer({ default: -1 }),
@@ -249,6 +252,9 @@ export const StatusSchema = Type.Object(
         maxItems: 64,
         description: 'IDs of the master keys that the nodes have. The first one encrypts new objects.',
       }),
+    ),
+    lastValidSpec: Type.Optional(
+      Type.String({ maxLength: MAX_SPEC_LENGTH, description: 'The last valid spec, as JSON. It stays in effect while `spec` is refused.' }),
     ),
     config: Type.Optional(Type.Object({ hash: Type.String({ maxLength: 64 }), bytes: Type.Integer() })),
     healing: Type.Optional(Type.String({ maxLength: 64, description: 'Number of drives that are healing, and of objects left.' })),

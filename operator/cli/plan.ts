@@ -1,7 +1,9 @@
 /** `openlake plan`: prints the Kubernetes objects for a resource, without applying them. */
 
 import { availableParallelism, totalmem } from 'node:os';
+import type { KubernetesObject } from '@kubernetes/client-node';
 import { stringify } from 'yaml';
+import { describeProblem } from '../../node/config/check.ts';
 import { objectReadLimits, writeDowntime } from '../../node/layout/forecast.ts';
 import type { OpenLakeCluster } from '../api/cluster.ts';
 import type { ClusterSecrets } from '../desired/config.ts';
@@ -28,6 +30,7 @@ import { drainDeadline } from '../plan/members/drain-deadline.ts';
 import { forecast, localPaths } from '../plan/members/forecast.ts';
 import { previewPools } from '../plan/pools/preview.ts';
 import { describeRebalance } from '../plan/pools/states.ts';
+import { findConflicts, hostRequirements } from '../plan/resource/conflicts.ts';
 import { nodeRuleOf } from '../plan/secrets/allow-rules.ts';
 import { publicSettings } from '../plan/secrets/remotes.ts';
 import { type Command, DATA_OPTION, parseOptions, print, UsageError } from './command.ts';
@@ -50,6 +53,8 @@ planned, and if all pools had the default or the minimal write quorum. \`oneKey\
 objects in every erasure set, and \`storageWriter\` for a checkpoint of StorageWriter, which needs only the set of its \`.metadata\`.
 \`objectReadLimits\` has the drives and nodes that serve one object of each pool. Their bandwidth limits all of its readers together.
 \`drainDeadline\` estimates how many bytes, with parity, a node of the resource may hold if its platform waits only an hour for a spare to be backfilled.
+
+\`conflictsOnKubernetes\` lists the combinations of fields with which pods cannot run, such as a memory limit below \`io.memory\`.
 
 \`paths\` says how object data will travel on this machine, with the field to set where a path is slow.
 
@@ -100,7 +105,10 @@ NICs and nodes need. It counts one NIC for each RDMA resource, unless \`network.
     const rebalance = state === undefined ? [] : await describeMoves(cluster, { state, paths });
     const layout = decodeLayout(result.layout);
     const bypass = state === undefined ? whyTolerationsAreRefused(chosen.cluster.spec) : undefined;
+    const { annotations } = (source?.document as KubernetesObject | undefined)?.metadata ?? {};
+    const conflicts = findConflicts(chosen.cluster.spec, annotations).map(describeProblem);
     const summary = {
+      ...(conflicts.length === 0 ? {} : { conflictsOnKubernetes: conflicts }),
       ...(rebalance.length === 0 ? {} : { rebalance }),
       writeDowntime: writeDowntime(layout),
       objectReadLimits: objectReadLimits(layout),
@@ -110,7 +118,11 @@ NICs and nodes need. It counts one NIC for each RDMA resource, unless \`network.
       layout: result.layout,
       buckets: others.buckets.map(({ metadata, spec }) => ({ name: metadata.name, ...spec })),
       users: others.users.map(({ metadata, spec }) => ({ name: metadata.name, ...spec })),
-      warnings: [...result.warnings, ...(bypass === undefined ? [] : [`Kubernetes would reject this as a new resource: ${bypass}`])],
+      warnings: [
+        ...result.warnings,
+        ...hostRequirements(chosen.cluster.spec),
+        ...(bypass === undefined ? [] : [`Kubernetes would reject this as a new resource: ${bypass}`]),
+      ],
       notes: [...repairs, ...chosen.notes, ...notes, ...others.notes],
       ...(state === undefined && { onKubernetes: forecast(chosen.cluster, { layout: result.layout }) }),
     };

@@ -266,7 +266,12 @@ function seccompProfile({ pod, io }: ClusterSpec): V1SeccompProfile {
 type Quantities = Readonly<Record<string, string | number>>;
 
 /** Memory for the control plane, and for connections in the kernel. */
-const OVERHEAD_MEBIBYTES = 512;
+export const OVERHEAD_MEBIBYTES = 512;
+
+/** The memory that a storage pod may use. */
+export function podMebibytes(io: ClusterSpec['io']): number {
+  return Math.ceil(parseBytes(io.memory) / 2 ** 20) + OVERHEAD_MEBIBYTES;
+}
 
 /** CPU time is shared in proportion to requests. Without one, a node is starved by a busy job. */
 const DEFAULT_CPU_REQUEST = '1';
@@ -274,7 +279,7 @@ const DEFAULT_CPU_REQUEST = '1';
 /** The user's resources, plus default CPU and memory requests and the RDMA devices. */
 function resourcesOf(input: DesiredInput, pool: PoolSpec): { requests: Record<string, string>; limits?: Record<string, string> } {
   const { pod, io, transport } = input.cluster.spec;
-  const memory = `${Math.ceil(parseBytes(io.memory) / 2 ** 20) + OVERHEAD_MEBIBYTES}Mi`;
+  const memory = `${podMebibytes(io)}Mi`;
   const omitted = input.omittedResources?.[pool.name] ?? [];
   const names = (input.rdmaResources?.[pool.name] ?? []).filter((name) => !omitted.includes(name));
   const devices = Object.fromEntries(names.map((name) => [name, String(transport.rdma.count)]));

@@ -18,6 +18,7 @@ import { isForbidden, isNotFound, unless } from '../kube/errors.ts';
 import { getObject } from '../kube/patch.ts';
 import { type Resource, resourcePath, resources } from '../kube/resources.ts';
 import { decodeData } from '../kube/secret-data.ts';
+import { storedSpecInEffect } from '../plan/resource/choose-spec.ts';
 import {
   hasPods,
   type ObservedAnswer,
@@ -130,7 +131,7 @@ type WrittenSpec = {
 
 /** The Secrets that the resource references, those that the operator generates, and the identity of a cluster to adopt. */
 function observeSecrets(caches: NamespaceCaches, cluster: ObservedCluster): ObservedSecret[] {
-  const spec = cluster.spec as WrittenSpec | undefined;
+  const spec = storedSpecInEffect(cluster) as WrittenSpec | undefined;
   const names = new Set([identitySecretName(cluster), rootSecretName(cluster), s3SecretName(cluster), ...secretsOfRemotes(spec?.remotes)]);
   const { secretRef, caSecretRef } = spec?.tls?.peer ?? {};
   const roots = (spec?.credentials?.root ?? []).map((entry) => entry.secretRef);

@@ -1,4 +1,5 @@
 /** The findings and decisions of a pass so far. Each step reads and extends the draft; the status is built from it at the end. */
+import type { Problem } from '../../node/config/check.ts';
 import type { ConditionType } from '../api/reasons.ts';
 import type { Action, Pass, PlannedEvent } from './actions.ts';
 import type { Finding } from './conditions.ts';
@@ -18,6 +19,8 @@ export type Draft = {
   readonly findings: { [Type in ConditionType]?: Finding };
   readonly status: { -readonly [Field in Exclude<keyof StatusInput, 'findings'>]: StatusInput[Field] };
   requeueAfterMs: number;
+  /** Why pods cannot run with the spec in effect (resource/conflicts.ts). */
+  conflicts?: readonly Problem[];
   successors?: Pass['successors'];
 };
 
@@ -55,6 +58,7 @@ export function beginDraft(snapshot: Snapshot): Draft {
       isS3Https: recorded.endpoints?.s3?.startsWith('https:') === true,
       masterKeys: recorded.masterKeys ?? [],
       config: recorded.config,
+      lastValidSpec: recorded.lastValidSpec,
       checked: [],
       unmet: snapshot.unapplied ?? [],
     },

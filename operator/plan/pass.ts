@@ -24,7 +24,7 @@ import { changePeerTls } from './peer-tls/change-peer-tls.ts';
 import { changePools } from './pools/change-pools.ts';
 import { replaceMembers } from './replace/replace-members.ts';
 import { checkRelease, findOldNodes } from './resource/check-release.ts';
-import { checkResource, stopWaitingForMembers } from './resource/check-resource.ts';
+import { checkResource, listRefusedPools, stopWaitingForMembers } from './resource/check-resource.ts';
 import { planRestart, restartPods } from './restart/plan-restart.ts';
 import { changeS3Tls } from './s3-tls/change-s3-tls.ts';
 import { changeMasterKeys } from './secrets/change-master-keys.ts';
@@ -101,6 +101,7 @@ function runCluster(draft: Draft, { hasFailed }: { readonly hasFailed: boolean }
   // Last, because the children follow them in the next pass. No member moves while the children that fence its old node cannot be applied.
   if (!hasFailed) replaceMembers(draft, cluster);
   changePools(draft, cluster, { resource, mayChange: !hasFailed });
+  listRefusedPools(draft);
 }
 
 /** If the pass ends for a late Secret, a malformed certificate is reported nevertheless. What the steps decide is discarded. */

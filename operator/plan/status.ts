@@ -40,6 +40,7 @@ export type StatusInput = ProgressInput & {
   readonly isS3Https: boolean;
   readonly masterKeys: NonNullable<ClusterStatus['masterKeys']>;
   readonly config: ClusterStatus['config'];
+  readonly lastValidSpec: string | undefined;
   /** The conditions whose steps have run. Only these can be True without a finding. */
   readonly checked: readonly ConditionType[];
 };
@@ -84,6 +85,7 @@ export function buildStatus(input: StatusInput): ClusterStatus {
     ...(input.s3Certificate === undefined ? {} : { s3Certificate: input.s3Certificate }),
     ...(input.masterKeys.length === 0 ? {} : { masterKeys: [...input.masterKeys] }),
     ...(input.config === undefined ? {} : { config: input.config }),
+    ...(input.lastValidSpec === undefined ? {} : { lastValidSpec: input.lastValidSpec }),
     ...endpointsOf(input),
     conditions: writeConditions(conditions, { previous: previous.conditions ?? [], generation: cluster.generation, nowMs: input.nowMs }),
   };

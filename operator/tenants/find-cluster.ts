@@ -15,6 +15,7 @@ import { decodeData } from '../kube/secret-data.ts';
 import { readAppliedSecrets } from '../observe/applied-config.ts';
 import { adminTlsOf } from '../observe/pinned-connection.ts';
 import { type Finding, no } from '../plan/conditions.ts';
+import { storedSpecInEffect } from '../plan/resource/choose-spec.ts';
 import { conditionOf } from './members.ts';
 import type { PassContext } from './pass.ts';
 import { createStorageClient, type StorageClient } from './storage-client.ts';
@@ -35,7 +36,8 @@ export type FoundCluster = {
 export function findCluster(key: string, { caches, nowMs }: Pick<PassContext, 'caches' | 'nowMs'>): FoundCluster {
   const [home = '', name = ''] = key.split('/');
   const inside = caches.namespaces.get(home);
-  const cluster = inside?.clusters.get(name) as OpenLakeCluster | undefined;
+  const stored = inside?.clusters.get(name) as OpenLakeCluster | undefined;
+  const cluster = stored && withSpecInEffect(stored);
   const unmanaged = `this operator manages no OpenLakeCluster in the namespace ${home}: set spec.clusterRef.namespace in a new resource`;
   if (cluster === undefined) return { finding: no('ClusterNotFound', inside ? `there is no OpenLakeCluster ${key}` : unmanaged) };
   const connection = connect(cluster, inside?.secrets.get(configSecretName(cluster)), nowMs);
@@ -53,6 +55,17 @@ export function findCluster(key: string, { caches, nowMs }: Pick<PassContext, 'c
   const finding = no('ClusterNotReady', `OpenLakeCluster ${key} is not ready${ready === undefined ? '' : `: ${ready.message}`}`);
   const isOutage = ready?.reason === 'SetsUnavailable' || ready?.reason === 'SetsUnknown';
   return { cluster, finding, connection: isOutage ? connection : undefined };
+}
+
+/** Each version of a cluster is validated only once. */
+const inEffect = new WeakMap<OpenLakeCluster, OpenLakeCluster>();
+
+/** A misspelled `allowedNamespaces` would otherwise lock out every team, and a misspelled `rateLimits` lift every limit. */
+function withSpecInEffect(stored: OpenLakeCluster): OpenLakeCluster {
+  return inEffect.getOrInsertComputed(stored, () => {
+    const spec = storedSpecInEffect({ ...stored.metadata, spec: stored.spec, status: stored.status }) as OpenLakeCluster['spec'];
+    return spec === stored.spec ? stored : { ...stored, spec };
+  });
 }
 
 /** Undefined while the nodes have no keys. */

@@ -175,6 +175,7 @@ export const REMEDIES: Readonly<Record<string, Readonly<Record<string, readonly 
   'reconciliation-is-stalled': {
     '`Invalid`': [plan('Invalid and PoolNotDrained end')],
     '`UnknownField`': [['test/kube/team-changes.test.ts', 'a misspelled selector admits no further namespace']],
+    '`FieldsConflict`': [['test/operator/plan/conflicts.test.ts', 'starts no rollout until it is corrected']],
     '`LayoutNotRecovered`': [
       ['test/operator/plan/members/recover-members.test.ts', 'the layout is recovered once the pools are corrected'],
       writtenOff,

@@ -2,7 +2,7 @@
 
 const strings = { 'example.com/a': 'b' };
 const selector = { matchLabels: strings, matchExpressions: [{ key: 'team', operator: 'In', values: ['a'] }] };
-const resources = { requests: { cpu: 1 }, limits: { memory: '1Gi' } };
+const resources = { requests: { cpu: 1 }, limits: { memory: '9Gi' } };
 const allow = [{ namespace: 'a', bucket: 'corp', prefix: 'a/', allKeys: false, modes: ['Backup'] }];
 const secretKey = { name: 'values', key: 'token' };
 

@@ -4,6 +4,7 @@
  * The API server checks the resource in a dry run. Then it is planned as the operator does it, with placeholders for secrets.
  */
 import type { KubernetesObject, V1Node } from '@kubernetes/client-node';
+import { describeProblem } from '../../../node/config/check.ts';
 import { messageOf } from '../../../node/text/message-of.ts';
 import { isTooOld, OLDEST_RELEASE } from '../../../node/text/release.ts';
 import { RESTART_FIELDS } from '../../api/annotations.ts';
@@ -32,6 +33,9 @@ import { chooseRdma, resourcesByPool } from '../../plan/members/rdma.ts';
 import { averageDrives, type Preview, previewPools } from '../../plan/pools/preview.ts';
 import { isChanging } from '../../plan/pools/states.ts';
 import { describeUpgrade } from '../../plan/resource/check-release.ts';
+import { storedSpecInEffect } from '../../plan/resource/choose-spec.ts';
+import { findConflicts, hostRequirements } from '../../plan/resource/conflicts.ts';
+import { findShortage } from '../../plan/restart/obstacles.ts';
 import type { Candidate, ObservedNode } from '../../plan/snapshot.ts';
 import { hiddenSecrets } from '../plan.ts';
 import type { Access } from './access.ts';
@@ -39,7 +43,7 @@ import { listChanges } from './changes.ts';
 
 type Description = { readonly lines: readonly string[]; readonly refused: boolean };
 
-/** Returns the exit code, which is 1 if the resource would be rejected, a change of pools refused, or the nodes are too old. */
+/** Returns the exit code: 1 if the resource or a change of pools would be refused, pods could not run, or the nodes are too old. */
 export async function showPlan(
   access: Access,
   options: { readonly file: string; readonly print: (text: string) => void },
@@ -61,12 +65,21 @@ async function describePlan(
   const { name } = asked.cluster.metadata;
   const title = `cluster ${namespace}/${name}`;
   const live = await readLive(access, { namespace, name });
+  const conflicts = findConflicts(asked.cluster.spec, { ...live?.metadata?.annotations, ...document.metadata.annotations });
+  if (conflicts.length > 0) {
+    const heading = `${title}: its pods could not run, so none would be created or restarted (FieldsConflict):`;
+    return { lines: [heading, ...conflicts.map((conflict) => `  ${describeProblem(conflict)}`)], refused: true };
+  }
   const before = live === undefined ? undefined : validateCluster(asResource(live, { namespace, name }));
   // Checked here too, because the API server does not name the entry, and the dry run may be forbidden.
   const bypass = before?.kind === 'invalid' ? undefined : whyTolerationsAreRefused(asked.cluster.spec, before?.cluster.spec);
   const refusal = bypass === undefined ? await tryApply(access, document) : { message: bypass, final: true };
   if (refusal?.final === true) return { lines: [`${title}: the API server rejects it: ${refusal.message}`], refused: true };
-  const notes = [...(refusal === undefined ? [] : [`server-side dry run skipped: ${refusal.message}`]), ...describeVersion(asked.cluster)];
+  const notes = [
+    ...(refusal === undefined ? [] : [`server-side dry run skipped: ${refusal.message}`]),
+    ...describeVersion(asked.cluster),
+    ...hostRequirements(asked.cluster.spec).map((text) => `warning: ${text}`),
+  ];
   if (live === undefined || before?.kind !== 'ok') {
     return { lines: [`${title} is new`, ...notes, ...describeNew(asked.cluster, await readNodes(access, { namespace }))], refused: false };
   }
@@ -80,11 +93,30 @@ async function describePlan(
   }
   const pools = await describePools(access, { cluster: asked.cluster, live });
   const nodes = await readNodes(access, { namespace });
-  const outlook = [...pools.lines, ...describeSpeed(asked.cluster, status, nodes), ...describeHazards(asked.cluster, status, nodes)];
+  const shortages =
+    typeof nodes === 'string' ? [] : describeShortages(asked.cluster, planWith(asked.cluster, { status, nodes: [] }), nodes);
+  const outlook = [
+    ...shortages,
+    ...pools.lines,
+    ...describeSpeed(asked.cluster, status, nodes),
+    ...describeHazards(asked.cluster, status, nodes),
+  ];
   if (changes.length === 0) return { lines: [`${title}: nothing changes`, ...notes, ...outlook], refused: pools.isRefused };
   const effects = describeEffects({ before: before.cluster, after: asked.cluster, status });
   const lines = [`${title} changes:`, ...changes.map((change) => `  ${change}`), ...notes, ...effects, ...outlook];
-  return { lines, refused: pools.isRefused };
+  return { lines, refused: pools.isRefused || shortages.length > 0 };
+}
+
+/** For each pool, the first member whose node is too small for its pod. */
+function describeShortages({ spec }: OpenLakeCluster, plan: ClusterPlan, nodes: readonly ObservedNode[]): readonly string[] {
+  if (plan.kind === 'blocked') return [];
+  return plan.children.daemonSets.flatMap((daemonSet) => {
+    const { metadata, spec: template } = daemonSet.spec?.template ?? {};
+    const members = plan.members.filter(({ pool }) => pool === metadata?.labels?.[`${GROUP}/pool`]);
+    const own = nodes.filter(({ name }) => members.some(({ nodeName }) => nodeName === name));
+    const [shortage] = own.flatMap((node) => findShortage(node, { spec, template }) ?? []);
+    return shortage === undefined ? [] : [`a pod could not run: ${shortage}`];
+  });
 }
 
 function describeVersion({ spec }: OpenLakeCluster): readonly string[] {
@@ -137,7 +169,9 @@ async function readLive({ client }: Access, place: { readonly namespace: string;
   return await unless([isNotFound], getObject(client, resources.clusters, place));
 }
 
-export function asResource({ spec }: RawCluster, metadata: { readonly namespace: string; readonly name: string }): object {
+/** With the spec that is in effect. */
+export function asResource(live: RawCluster, metadata: { readonly namespace: string; readonly name: string }): object {
+  const spec = storedSpecInEffect({ ...metadata, annotations: live.metadata?.annotations, spec: live.spec, status: live.status });
   return { apiVersion: `${GROUP}/${VERSION}`, kind: KIND, metadata, spec: splitUnknown(SpecSchema, spec, 'spec').known };
 }
 
@@ -183,6 +217,7 @@ function describeNew(cluster: OpenLakeCluster, nodes: readonly ObservedNode[] | 
   const rdma = chooseRdma(cluster.spec, { members: result.members, nodes, recorded: undefined });
   return [
     `members would be ${listMembers(result.members)}`,
+    ...describeShortages(cluster, result, nodes),
     ...result.layout.pools.map(
       ({ name, setSize, parity, writesLose, readsLose }) =>
         `pool ${name}: ${setSize - parity} data and ${parity} parity shards; node failures tolerated: ${writesLose.nodes} for writes, ${readsLose.nodes} for reads`,

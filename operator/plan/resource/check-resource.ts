@@ -3,11 +3,11 @@
  *
  * The API server validated it on admission, but with the rules of the release that was installed then.
  */
-import { describeProblem, type Problem } from '../../../node/config/check.ts';
-import { specAsWritten } from '../../api/applied-nulls.ts';
-import { GROUP, KIND, type OpenLakeCluster, SpecSchema, VERSION } from '../../api/cluster.ts';
-import { describeUnknown, splitUnknown, within } from '../../api/unknown-fields.ts';
-import { validateCluster } from '../../api/validate.ts';
+import type { Problem } from '../../../node/config/check.ts';
+import { canonicalJson } from '../../../node/text/json.ts';
+import type { ClusterSpec, OpenLakeCluster } from '../../api/cluster.ts';
+import { MAX_SPEC_LENGTH } from '../../api/status.ts';
+import { describeUnknown, within } from '../../api/unknown-fields.ts';
 import { identitySecretName } from '../../desired/names.ts';
 import { no, yes } from '../conditions.ts';
 import { livingPods } from '../deletion.ts';
@@ -16,27 +16,23 @@ import { isUsable } from '../health/sets.ts';
 import { checkPools } from '../members/check-members.ts';
 import { hasRecordedMembers } from '../secrets/identity.ts';
 import type { Snapshot } from '../snapshot.ts';
-import { checkQuantities } from './check-quantities.ts';
+import { chooseSpec } from './choose-spec.ts';
 
-/** The resource with defaults; undefined if it must wait or be corrected. */
+/** The resource in effect, with defaults; undefined if it must wait or be corrected. */
 export function checkResource(draft: Draft): OpenLakeCluster | undefined {
-  const { cluster } = draft.snapshot;
-  const written = specAsWritten(SpecSchema, { spec: cluster.spec, metadata: cluster });
-  const { known, unknown } = splitUnknown(SpecSchema, written, 'spec');
-  const validation = validateCluster({
-    apiVersion: `${GROUP}/${VERSION}`,
-    kind: KIND,
-    metadata: { name: cluster.name, namespace: cluster.namespace, uid: cluster.uid },
-    spec: known,
-  });
-  const problems = validation.kind === 'invalid' ? validation.problems : checkQuantities(validation.cluster.spec);
-  if (validation.kind === 'invalid' || problems.length > 0) {
-    draft.findings.SpecValid = no('Invalid', problems.map(describeProblem).join('; '));
-    return undefined;
-  }
-  const resource = withoutRefusedRules(validation.cluster, unknown);
-  const refusal = describeUnknown(unknown);
+  const { cluster, pods, children } = draft.snapshot;
+  const { inEffect, finding, isRefused } = chooseSpec(cluster);
+  const refusal = describeUnknown(inEffect?.unknown ?? []);
   if (refusal !== undefined) draft.findings.SpecValid = no('UnknownField', refusal);
+  if (finding !== undefined) draft.findings.SpecValid = finding;
+  if (inEffect === undefined) return undefined;
+  // Pods that exist are still looked after, but not restarted.
+  const isStarted = pods.length > 0 || children.some(({ kind }) => kind === 'DaemonSet');
+  if (inEffect.conflicts.length > 0 && !isStarted) return undefined;
+  draft.conflicts = inEffect.conflicts;
+  const text = canonicalJson(inEffect.written);
+  if (!isRefused) draft.status.lastValidSpec = text.length <= MAX_SPEC_LENGTH ? text : undefined;
+  const resource = withoutRefusedRules(inEffect.resource, inEffect.unknown);
   draft.status.spec = resource.spec;
   const earlier = cluster.status.members === undefined ? whyEarlierPodsMustEnd(draft.snapshot, resource) : undefined;
   if (earlier !== undefined) {
@@ -48,6 +44,15 @@ export function checkResource(draft: Draft): OpenLakeCluster | undefined {
   if (missing === undefined) return resource;
   draft.findings.SpecValid = missing;
   return undefined;
+}
+
+/** A pool that only a refused spec has is Pending, or the API server would not let anybody remove it again. */
+export function listRefusedPools({ snapshot, status }: Draft): void {
+  const { spec, layout, pools } = status;
+  if (spec === undefined || layout === undefined || pools === undefined) return;
+  const known = new Set([...spec.pools, ...layout.pools, ...pools].map(({ name }) => name));
+  const refused = (snapshot.cluster.spec as ClusterSpec).pools.filter(({ name }) => !known.has(name));
+  status.pools = [...pools, ...refused.map(({ name }) => ({ name, state: 'Pending', message: 'see SpecValid' }) as const)];
 }
 
 /** An `allow` rule with an unknown field allows nothing, because that field may be meant to narrow it. */

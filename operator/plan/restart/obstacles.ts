@@ -3,6 +3,7 @@ import type { V1PodSpec } from '@kubernetes/client-node';
 import { SKIP_ADMISSION_CHECK } from '../../api/annotations.ts';
 import type { ClusterSpec } from '../../api/cluster.ts';
 import { readQuantity } from '../../api/quantity.ts';
+import { podMebibytes } from '../../desired/daemonset.ts';
 import { stallingTaint, taintText, tolerationsOf, untoleratedTaint } from '../../desired/tolerations.ts';
 import type { ObservedMember } from '../health/members.ts';
 import type { ObservedNode, ObservedPod } from '../snapshot.ts';
@@ -27,7 +28,7 @@ export function findObstacle({ node, pod }: ObservedMember, { spec, template, re
 }
 
 /** The requests of other pods do not count, because a storage pod preempts them. health/devices.ts omits RDMA devices that a node lacks. */
-function findShortage({ name, allocatable }: ObservedNode, { spec, template }: Omit<Successor, 'refusal'>): string | undefined {
+export function findShortage({ name, allocatable }: ObservedNode, { spec, template }: Omit<Successor, 'refusal'>): string | undefined {
   if (allocatable === undefined) return undefined;
   const { requests, limits } = template?.containers[0]?.resources ?? {};
   const excess = Object.entries({ ...limits, ...requests }).find(
@@ -35,7 +36,12 @@ function findShortage({ name, allocatable }: ObservedNode, { spec, template }: O
       resource in { ...spec.pod.resources?.requests, ...spec.pod.resources?.limits, cpu: 0, memory: 0 } &&
       readQuantity(amount) > readQuantity(allocatable[resource] ?? '0'),
   );
-  return excess && `the new pod requests ${excess[1]} of ${excess[0]}, and node ${name} has ${allocatable[excess[0]] ?? 'none'}`;
+  if (excess) return `the new pod requests ${excess[1]} of ${excess[0]}, and node ${name} has ${allocatable[excess[0]] ?? 'none'}`;
+  // A lower request gets the pod scheduled, but the node still uses its budget.
+  const isShort = podMebibytes(spec.io) * 2 ** 20 > readQuantity(allocatable['memory'] ?? '');
+  return isShort
+    ? `with io.memory of ${spec.io.memory}, the pod needs ${podMebibytes(spec.io)}Mi, and node ${name} has ${allocatable['memory']}`
+    : undefined;
 }
 
 /** The requests and limits that the new pod raises, named as in a ResourceQuota. */

@@ -1,5 +1,6 @@
 /** The restart step: whether pods need a restart, which ones are next, and how the status reports it. */
 import type { V1DaemonSet, V1Pod } from '@kubernetes/client-node';
+import { describeProblem } from '../../../node/config/check.ts';
 import { APPROVE_ROLLOUT, RESTART_FIELDS, REVISION, SKIP_ADMISSION_CHECK } from '../../api/annotations.ts';
 import type { RolloutStatus } from '../../api/status.ts';
 import { no, yes } from '../conditions.ts';
@@ -29,13 +30,16 @@ export function planRestart(draft: Draft, { resource, layout, children, devices 
   );
   const templateOf = (pool: string): V1DaemonSet | undefined =>
     children.daemonSets[resource.spec.pools.findIndex(({ name }) => name === pool)];
+  const conflict = draft.conflicts?.map(describeProblem)[0];
   const obstacles = status.members.flatMap((observed) => {
     const { id, pool } = observed.member;
-    const obstacle = findObstacle(observed, {
-      spec: resource.spec,
-      template: templateOf(pool)?.spec?.template.spec,
-      refusal: snapshot.podRefusals?.get(pool),
-    });
+    const obstacle =
+      conflict ??
+      findObstacle(observed, {
+        spec: resource.spec,
+        template: templateOf(pool)?.spec?.template.spec,
+        refusal: snapshot.podRefusals?.get(pool),
+      });
     return obstacle === undefined ? [] : [[id, obstacle] as const];
   });
   const isChecked = cluster.annotations[SKIP_ADMISSION_CHECK] !== 'true';

@@ -48,7 +48,7 @@ test('a quantity that Kubernetes cannot parse stalls the cluster with its field 
 });
 
 test('every form of a quantity is valid, and those of disabled guards do not count', () => {
-  const requests = { cpu: '500m', memory: '16Gi', a: 2, b: '1.5', c: '1e3', d: '.5G', e: '+1k' };
   const disruption = { guard: false, guardPod: { resources: { limits: { memory: '1GiB' } } } };
-  assert.equal(condition(passWith({ pod: { resources: { requests } }, disruption }).status, 'SpecValid'), 'True Valid');
+  for (const cpu of ['500m', '16Gi', 2, '1.5', '1e3', '.5G', '+1k'])
+    assert.equal(condition(passWith({ pod: { resources: { requests: { cpu } } }, disruption }).status, 'SpecValid'), 'True Valid');
 });
