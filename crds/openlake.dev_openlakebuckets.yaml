@@ -78,6 +78,7 @@ spec:
                       minLength: 1
                       maxLength: 63
                       description: Namespace of the cluster, if different. The cluster's `allowedNamespaces` must permit this namespace.
+                  x-kubernetes-preserve-unknown-fields: true
                   required:
                     - name
                 bucketName:
@@ -103,6 +104,7 @@ spec:
                       x-kubernetes-int-or-string: true
                       maxLength: 32
                   description: Makes it a cache bucket, which keeps one copy of each object and evicts the oldest. Cannot be added or removed later. Excludes `versioning`, `objectLock`, `quota`, `lifecycle`, `etag` and `remote`.
+                  x-kubernetes-preserve-unknown-fields: true
                   required:
                     - maxBytes
                 versioning:
@@ -141,6 +143,7 @@ spec:
                         - AES256
                       description: "`AES256`: SSE-S3, with a master key of the cluster."
                   description: "Default encryption of new objects. `{}`: objects are encrypted only if the request asks for it."
+                  x-kubernetes-preserve-unknown-fields: true
                 quota:
                   type: object
                   properties:
@@ -331,6 +334,7 @@ spec:
                         minimum: 0
                         maximum: 86400
                         description: How long browsers may cache a preflight.
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - allowedOrigins
                       - allowedMethods
@@ -501,12 +505,13 @@ spec:
                 versioned:
                   type: boolean
                   description: Not supported. Use spec.versioning.
+              x-kubernetes-preserve-unknown-fields: true
               required:
                 - clusterRef
               x-kubernetes-validations:
                 - rule: has(self.bucketName) == has(oldSelf.bucketName) && (!has(self.bucketName) || self.bucketName == oldSelf.bucketName)
                   message: "expected no change: bucketName is immutable"
-                - rule: self.clusterRef == oldSelf.clusterRef
+                - rule: self.clusterRef.name == oldSelf.clusterRef.name && has(self.clusterRef.__namespace__) == has(oldSelf.clusterRef.__namespace__) && (!has(self.clusterRef.__namespace__) || self.clusterRef.__namespace__ == oldSelf.clusterRef.__namespace__)
                   message: "expected no change: clusterRef is immutable"
                 - rule: has(self.cache) == has(oldSelf.cache)
                   message: "expected no change: cache cannot be added or removed"
@@ -575,6 +580,7 @@ spec:
                         type: string
                         maxLength: 40
                         format: date-time
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - type
                       - status
@@ -648,6 +654,7 @@ spec:
                       format: date-time
                       description: When these values last changed.
                   description: The link that this resource manages.
+                  x-kubernetes-preserve-unknown-fields: true
                   required:
                     - target
                     - state
@@ -674,6 +681,7 @@ spec:
                     type: string
                     maxLength: 64
                   description: Hash of the desired and the stored value of each setting, used to detect drift and to revert the setting.
+              x-kubernetes-preserve-unknown-fields: true
               default:
                 observedGeneration: -1
           x-kubernetes-validations:

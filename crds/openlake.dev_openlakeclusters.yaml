@@ -121,6 +121,7 @@ spec:
                   default:
                     repository: your-registry.invalid/openlake/node
                     pullPolicy: IfNotPresent
+                  x-kubernetes-preserve-unknown-fields: true
                 paused:
                   type: boolean
                   default: false
@@ -200,11 +201,13 @@ spec:
                                         type: string
                                         maxLength: 63
                                       maxItems: 64
+                                  x-kubernetes-preserve-unknown-fields: true
                                   required:
                                     - key
                                     - operator
                                 maxItems: 16
                             description: Label selector for eligible nodes. Cannot be combined with `names`.
+                            x-kubernetes-preserve-unknown-fields: true
                           names:
                             type: array
                             items:
@@ -230,6 +233,7 @@ spec:
                             default: topology.kubernetes.io/zone
                             description: Node label that identifies the failure domain. The slots of an erasure set are spread across its values.
                         description: Node selection. Evaluated once; afterwards `status.members` determines the nodes of the pool.
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - count
                         x-kubernetes-validations:
@@ -263,6 +267,7 @@ spec:
                                 default: Strict
                                 description: "`Strict`: each directory must be an XFS or ext4 mount point. `Directory`: any directory, for evaluation."
                             description: "Directory drives: each of `names` under `parent`. Cannot be combined with `devices`. The paths are immutable."
+                            x-kubernetes-preserve-unknown-fields: true
                             required:
                               - parent
                               - names
@@ -278,6 +283,7 @@ spec:
                                 minItems: 1
                                 maxItems: 64
                             description: Raw block devices, listed in `paths`. Storage pods run privileged. Immutable.
+                            x-kubernetes-preserve-unknown-fields: true
                             required:
                               - paths
                           spares:
@@ -293,6 +299,7 @@ spec:
                             default: true
                             description: Whether a blank drive at the path of a lost one automatically replaces it and is healed. If false, it is rejected.
                         description: Drives of each node in the pool.
+                        x-kubernetes-preserve-unknown-fields: true
                         x-kubernetes-validations:
                           - rule: has(self.directories) != has(self.devices)
                             message: expected exactly one of directories and devices
@@ -322,6 +329,7 @@ spec:
                               - Minimal
                             description: With `Minimal`, a write needs only one drive more than there are data shards, and a majority. Writes then tolerate more failures, but a new object may survive the loss of only one drive until it is healed. No effect below parity 4.
                         description: Erasure coding. Defaults to the lowest parity that keeps write quorum with one node down, or to 4 in sets of 12 or more drives on 16 or more nodes. Immutable.
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - setSize
                           - parity
@@ -334,6 +342,7 @@ spec:
                       decommission:
                         type: boolean
                         description: Moves all objects to the other pools, then removes the pods of this pool. Cannot be unset once objects are moving.
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - name
                       - nodes
@@ -345,9 +354,9 @@ spec:
                         message: expected a setSize that divides the drives of the pool (nodes.count x drives per node)
                       - rule: self.nodes.count == oldSelf.nodes.count
                         message: "expected no change: count is immutable"
-                      - rule: has(self.drives.directories) == has(oldSelf.drives.directories) && (!has(self.drives.directories) || (self.drives.directories.parent == oldSelf.drives.directories.parent && self.drives.directories.names == oldSelf.drives.directories.names)) && (!has(self.drives.devices) || self.drives.devices == oldSelf.drives.devices)
+                      - rule: has(self.drives.directories) == has(oldSelf.drives.directories) && (!has(self.drives.directories) || (self.drives.directories.parent == oldSelf.drives.directories.parent && self.drives.directories.names == oldSelf.drives.directories.names)) && (!has(self.drives.devices) || self.drives.devices.paths == oldSelf.drives.devices.paths)
                         message: "expected no change: drives are immutable"
-                      - rule: has(self.erasure) == has(oldSelf.erasure) && (!has(self.erasure) || self.erasure == oldSelf.erasure)
+                      - rule: has(self.erasure) == has(oldSelf.erasure) && (!has(self.erasure) || (self.erasure.setSize == oldSelf.erasure.setSize && self.erasure.parity == oldSelf.erasure.parity && has(self.erasure.writeQuorum) == has(oldSelf.erasure.writeQuorum) && (!has(self.erasure.writeQuorum) || self.erasure.writeQuorum == oldSelf.erasure.writeQuorum)))
                         message: "expected no change: erasure is immutable"
                       - rule: self.weight == oldSelf.weight
                         message: "expected no change: weight is immutable"
@@ -374,6 +383,7 @@ spec:
                       maxLength: 20
                       description: Maximum bytes that the entire cluster moves per second, at least 1Mi. If unset, only client latency limits the rate.
                   description: Controls how objects move when a pool is added or decommissioned. Restarts no pod.
+                  x-kubernetes-preserve-unknown-fields: true
                   x-kubernetes-validations:
                     - rule: "!has(self.ratePerSecond) || [quantity(self.ratePerSecond.upperAscii().replace('B', '').replace(' ', '').replace('K', 'k').replace('kI', 'KI').replace('I', 'i'))].all(rate, rate.compareTo(quantity('1Mi')) >= 0 && rate.compareTo(quantity('1Ti')) <= 0)"
                       message: expected a ratePerSecond from 1Mi to 1024Gi
@@ -395,6 +405,7 @@ spec:
                       maxLength: 16
                       description: Printed by `openlake write-off`. Valid only for these sets and the current layout.
                   description: Removes permanently lost erasure sets, with all their objects. Cannot be undone.
+                  x-kubernetes-preserve-unknown-fields: true
                   required:
                     - sets
                     - confirmation
@@ -429,6 +440,7 @@ spec:
                       default:
                         resource: None
                         count: 1
+                      x-kubernetes-preserve-unknown-fields: true
                       x-kubernetes-validations:
                         - rule: "!has(self.resources) || self.resource == 'None'"
                           message: expected resource or resources, not both
@@ -436,6 +448,7 @@ spec:
                     rdma:
                       resource: None
                       count: 1
+                  x-kubernetes-preserve-unknown-fields: true
                 io:
                   type: object
                   properties:
@@ -493,6 +506,7 @@ spec:
                     engine: Auto
                     cores: Auto
                     memory: 8Gi
+                  x-kubernetes-preserve-unknown-fields: true
                   x-kubernetes-validations:
                     - rule: quantity(self.memory.upperAscii().replace('B', '').replace(' ', '').replace('K', 'k').replace('kI', 'KI').replace('I', 'i')).compareTo(quantity('64Mi')) >= 0
                       message: expected at least 64Mi of memory
@@ -595,6 +609,7 @@ spec:
                     adminPort: 9002
                     rdma: Auto
                     rdmaLinks: Auto
+                  x-kubernetes-preserve-unknown-fields: true
                   x-kubernetes-validations:
                     - rule: self.host
                       message: "expected true: nodes listen on their host addresses, which the pod network does not have"
@@ -633,6 +648,7 @@ spec:
                               minLength: 1
                               maxLength: 253
                           description: Secret with `tls.crt`, `tls.key` and `ca.crt` (cert-manager's format). All nodes present it.
+                          x-kubernetes-preserve-unknown-fields: true
                           required:
                             - name
                         caSecretRef:
@@ -648,6 +664,7 @@ spec:
                               maxLength: 253
                               default: ca.crt
                           description: Secret and key with the CA bundle to trust. Overrides the `ca.crt` of `secretRef`.
+                          x-kubernetes-preserve-unknown-fields: true
                           required:
                             - name
                         name:
@@ -660,6 +677,7 @@ spec:
                           description: Not supported. Use spec.tls.peer.mode.
                       default:
                         mode: Disabled
+                      x-kubernetes-preserve-unknown-fields: true
                       x-kubernetes-validations:
                         - rule: self.mode == 'Disabled' || has(self.secretRef)
                           message: expected secretRef with the name of the certificate's Secret if mode is Accept or Require
@@ -692,6 +710,7 @@ spec:
                               minLength: 1
                               maxLength: 253
                           description: TLS Secret with `tls.crt` and `tls.key`. The certificate must cover the names that clients connect to. If unset, the operator requests a certificate from cert-manager, in the Secret NAME-s3-tls.
+                          x-kubernetes-preserve-unknown-fields: true
                           required:
                             - name
                         issuerRef:
@@ -712,6 +731,7 @@ spec:
                               maxLength: 253
                               default: cert-manager.io
                           description: "cert-manager issuer: `name`, `kind` (`Issuer` or `ClusterIssuer`) and `group`. Defaults to a CA for this cluster."
+                          x-kubernetes-preserve-unknown-fields: true
                           required:
                             - name
                         enabled:
@@ -719,6 +739,7 @@ spec:
                           description: Not supported. Use spec.tls.s3.mode.
                       default:
                         mode: Auto
+                      x-kubernetes-preserve-unknown-fields: true
                       x-kubernetes-validations:
                         - rule: "!(has(self.secretRef) && has(self.issuerRef))"
                           message: expected secretRef or issuerRef, not both
@@ -737,6 +758,7 @@ spec:
                       mode: Disabled
                     s3:
                       mode: Auto
+                  x-kubernetes-preserve-unknown-fields: true
                   x-kubernetes-validations:
                     - rule: "!has(self.mode)"
                       message: expected spec.tls.s3.mode or spec.tls.peer.mode instead of this field
@@ -769,14 +791,17 @@ spec:
                                 minLength: 1
                                 maxLength: 253
                                 default: secretKey
+                            x-kubernetes-preserve-unknown-fields: true
                             required:
                               - name
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - secretRef
                       minItems: 1
                       maxItems: 2
                       description: One or two Secrets with root credentials. Both are valid, which allows rotation. If unset, one is generated.
                   default: {}
+                  x-kubernetes-preserve-unknown-fields: true
                 allowedNamespaces:
                   type: object
                   properties:
@@ -916,6 +941,7 @@ spec:
                               maxLength: 253
                               default: token
                           description: Secret with a Vault token that may use the keys. Nodes renew it. Takes precedence over `kubernetesAuth`.
+                          x-kubernetes-preserve-unknown-fields: true
                           required:
                             - name
                         kubernetesAuth:
@@ -937,6 +963,7 @@ spec:
                               maxLength: 253
                               default: vault
                               description: Audience of the ServiceAccount token that nodes log in with. Setting or changing it restarts the pods.
+                          x-kubernetes-preserve-unknown-fields: true
                           required:
                             - role
                         caSecretRef:
@@ -952,11 +979,14 @@ spec:
                               maxLength: 253
                               default: ca.crt
                           description: Secret with the CA bundle of the Vault server, if it uses a private CA.
+                          x-kubernetes-preserve-unknown-fields: true
                           required:
                             - name
+                      x-kubernetes-preserve-unknown-fields: true
                       required:
                         - address
                   default: {}
+                  x-kubernetes-preserve-unknown-fields: true
                   x-kubernetes-validations:
                     - rule: "!has(self.kms) || has(self.kms.tokenSecretRef) || has(self.kms.kubernetesAuth)"
                       message: expected kms with tokenSecretRef or kubernetesAuth, which nodes use to authenticate to Vault
@@ -1039,8 +1069,10 @@ spec:
                                 minLength: 1
                                 maxLength: 253
                             description: Secret with `username` and `password` for the proxy's Basic authentication.
+                            x-kubernetes-preserve-unknown-fields: true
                             required:
                               - name
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - url
                       credentials:
@@ -1054,6 +1086,7 @@ spec:
                                 minLength: 1
                                 maxLength: 253
                             description: Secret with `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` and, optionally, `AWS_SESSION_TOKEN`.
+                            x-kubernetes-preserve-unknown-fields: true
                             required:
                               - name
                           webIdentity:
@@ -1080,12 +1113,14 @@ spec:
                                 pattern: ^/
                                 maxLength: 4096
                                 description: File with an OIDC token that nodes use instead of a projected one. Required for a local cluster.
+                            x-kubernetes-preserve-unknown-fields: true
                             required:
                               - roleArn
                               - stsEndpoint
                           anonymous:
                             type: boolean
                             description: If `true`, requests are not signed, as for a public dataset.
+                        x-kubernetes-preserve-unknown-fields: true
                       caSecretRef:
                         type: object
                         properties:
@@ -1099,6 +1134,7 @@ spec:
                             maxLength: 253
                             default: ca.crt
                         description: Secret with the CA bundle of the service and of STS, if they use a private CA.
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - name
                       timeoutSeconds:
@@ -1167,6 +1203,7 @@ spec:
                           maxLength: 1024
                         maxItems: 64
                         description: Not supported. Use spec.remotes[].allow[].modes.
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - name
                       - credentials
@@ -1268,6 +1305,7 @@ spec:
                     type: ClusterIP
                     internalTrafficPolicy: Cluster
                     accessLog: "Off"
+                  x-kubernetes-preserve-unknown-fields: true
                   x-kubernetes-validations:
                     - rule: "!has(self.domains) || !has(self.websiteDomains) || !self.websiteDomains.exists(n, n in self.domains)"
                       message: "expected websiteDomains that are not in domains: a name is either an S3 endpoint or a website endpoint"
@@ -1313,6 +1351,7 @@ spec:
                           description: Annotations of the console's Service.
                       default:
                         type: ClusterIP
+                      x-kubernetes-preserve-unknown-fields: true
                     ingress:
                       type: object
                       properties:
@@ -1343,6 +1382,7 @@ spec:
                             maxLength: 4096
                           maxProperties: 32
                           description: Annotations of the Ingress.
+                      x-kubernetes-preserve-unknown-fields: true
                       required:
                         - host
                     oidc:
@@ -1394,8 +1434,10 @@ spec:
                               maxLength: 253
                               default: clientSecret
                           description: Secret with the client secret. If unset, the console is a public client.
+                          x-kubernetes-preserve-unknown-fields: true
                           required:
                             - name
+                      x-kubernetes-preserve-unknown-fields: true
                       required:
                         - issuer
                         - clientId
@@ -1404,6 +1446,7 @@ spec:
                     enabled: true
                     service:
                       type: ClusterIP
+                  x-kubernetes-preserve-unknown-fields: true
                   x-kubernetes-validations:
                     - rule: "!has(self.ingress) || has(self.ingress.s3Host) || has(self.s3Url)"
                       message: expected ingress.s3Host or s3Url, because browsers call the S3 API directly
@@ -1436,6 +1479,7 @@ spec:
                             maxLength: 32
                           maxProperties: 16
                       description: "Resource requests and limits. Default requests: 1 CPU, and the memory that `io.memory` requires."
+                      x-kubernetes-preserve-unknown-fields: true
                     tolerations:
                       type: array
                       items:
@@ -1461,6 +1505,7 @@ spec:
                           tolerationSeconds:
                             type: integer
                             minimum: 0
+                        x-kubernetes-preserve-unknown-fields: true
                       maxItems: 32
                       description: Tolerations in addition to the built-in ones for the taints of GPU nodes. They must not cover the taints of a drain.
                     priorityClassName:
@@ -1499,6 +1544,7 @@ spec:
                           minLength: 1
                           maxLength: 128
                       description: SELinux context of the containers. If unset, the container runtime assigns one.
+                      x-kubernetes-preserve-unknown-fields: true
                     runAsUser:
                       type: integer
                       minimum: 0
@@ -1520,6 +1566,7 @@ spec:
                           value:
                             type: string
                             maxLength: 4096
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - name
                           - value
@@ -1543,6 +1590,7 @@ spec:
                       maxProperties: 32
                       description: Additional annotations of storage pods.
                   default: {}
+                  x-kubernetes-preserve-unknown-fields: true
                   x-kubernetes-validations:
                     - rule: "!has(self.env) || self.env.all(e, e.name != 'NODE_NAME')"
                       message: expected a variable other than NODE_NAME, which is reserved
@@ -1594,6 +1642,7 @@ spec:
                     availability: KeepWritable
                     minReadySeconds: 30
                     progressDeadlineSeconds: 900
+                  x-kubernetes-preserve-unknown-fields: true
                 disruption:
                   type: object
                   properties:
@@ -1654,6 +1703,7 @@ spec:
                                 maxLength: 32
                               maxProperties: 16
                           description: "Requests and limits of guard pods. Defaults: 1m and 48Mi, limited to 100m and 96Mi."
+                          x-kubernetes-preserve-unknown-fields: true
                         labels:
                           type: object
                           additionalProperties:
@@ -1668,10 +1718,12 @@ spec:
                             maxLength: 4096
                           maxProperties: 32
                           description: Annotations of guard pods. They can override those that keep autoscalers away.
+                      x-kubernetes-preserve-unknown-fields: true
                   default:
                     guard: true
                     keep: Writable
                     maxUnavailableNodes: 1
+                  x-kubernetes-preserve-unknown-fields: true
                 replacement:
                   type: object
                   properties:
@@ -1700,6 +1752,7 @@ spec:
                           poweredOff:
                             type: boolean
                             description: Confirms that the old node is powered off and stays off. Required if too few members of a set are up to fence it.
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - id
                           - incarnation
@@ -1755,12 +1808,16 @@ spec:
                                       type: string
                                       maxLength: 63
                                     maxItems: 64
+                                x-kubernetes-preserve-unknown-fields: true
                                 required:
                                   - key
                                   - operator
                               maxItems: 16
                           description: Label selector that spares must match, in addition to the requirements of the pool. Required with `nodes.names`.
+                          x-kubernetes-preserve-unknown-fields: true
                       description: Enables automatic replacement of nodes that are down or marked for removal. If unset, it is disabled.
+                      x-kubernetes-preserve-unknown-fields: true
+                  x-kubernetes-preserve-unknown-fields: true
                 complianceLock:
                   type: string
                   maxLength: 1024
@@ -1772,6 +1829,7 @@ spec:
                     maxLength: 1024
                   maxItems: 64
                   description: Not supported. Use spec.network.rdmaClientNetworks.
+              x-kubernetes-preserve-unknown-fields: true
               required:
                 - version
                 - pools
@@ -1858,6 +1916,7 @@ spec:
                               maxLength: 13
                             maxItems: 16
                             description: The slots, each as `MEMBER/DRIVE`. The format is compact because there may be thousands.
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - id
                           - pool
@@ -1889,6 +1948,7 @@ spec:
                                 type: integer
                               nodes:
                                 type: integer
+                            x-kubernetes-preserve-unknown-fields: true
                             required:
                               - drives
                               - nodes
@@ -1899,9 +1959,11 @@ spec:
                                 type: integer
                               nodes:
                                 type: integer
+                            x-kubernetes-preserve-unknown-fields: true
                             required:
                               - drives
                               - nodes
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - name
                           - setSize
@@ -1923,6 +1985,7 @@ spec:
                             items:
                               type: integer
                             maxItems: 4096
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - epoch
                           - sets
@@ -1943,6 +2006,7 @@ spec:
                             items:
                               type: integer
                             maxItems: 4096
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - epoch
                           - weights
@@ -1969,6 +2033,7 @@ spec:
                             type: integer
                           incarnation:
                             type: integer
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - nodeName
                           - id
@@ -1978,6 +2043,7 @@ spec:
                     provisional:
                       type: boolean
                       description: Set while `spec.adopt` waits for the layout that the drives store.
+                  x-kubernetes-preserve-unknown-fields: true
                   required:
                     - epoch
                     - hash
@@ -2033,6 +2099,7 @@ spec:
                             online:
                               type: boolean
                               description: Whether the node is Ready. It is fenced either way.
+                          x-kubernetes-preserve-unknown-fields: true
                           required:
                             - nodeName
                             - incarnation
@@ -2105,9 +2172,11 @@ spec:
                             type: integer
                             description: Estimated time left at the current rate. Unset if unknown.
                         description: Healing progress of the member's drives, rounded to two significant digits.
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - drives
                           - objectsDone
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - id
                       - pool
@@ -2151,6 +2220,7 @@ spec:
                       capacityBytes:
                         type: integer
                         description: Usable capacity, rounded to two significant digits.
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - name
                       - state
@@ -2201,6 +2271,7 @@ spec:
                           reason:
                             type: string
                             maxLength: 512
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - bucket
                           - key
@@ -2209,6 +2280,7 @@ spec:
                       maxItems: 10
                       description: The first objects that cannot be moved.
                   description: Progress of the current move between pools. Absent if there is none.
+                  x-kubernetes-preserve-unknown-fields: true
                   required:
                     - state
                     - movedBytes
@@ -2244,6 +2316,7 @@ spec:
                       reason:
                         type: string
                         maxLength: 512
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - id
                       - state
@@ -2263,6 +2336,7 @@ spec:
                       type: integer
                     unknown:
                       type: integer
+                  x-kubernetes-preserve-unknown-fields: true
                   required:
                     - healthy
                     - degraded
@@ -2283,6 +2357,7 @@ spec:
                       reason:
                         type: string
                         maxLength: 1024
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - nodeName
                       - pool
@@ -2316,6 +2391,7 @@ spec:
                         type: string
                         maxLength: 40
                         description: When these values last changed.
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - bucket
                       - state
@@ -2363,6 +2439,7 @@ spec:
                                 share:
                                   type: number
                                   description: Fraction of the flow's bytes, from 0 to 1.
+                              x-kubernetes-preserve-unknown-fields: true
                               required:
                                 - path
                                 - bytes
@@ -2396,6 +2473,7 @@ spec:
                                 type: boolean
                                 description: True if RDMA has worked since it last occurred. It then has no remedy.
                             description: The main reason for a slow path. Unset if all bytes took fast ones.
+                            x-kubernetes-preserve-unknown-fields: true
                             required:
                               - reason
                               - bytes
@@ -2403,6 +2481,7 @@ spec:
                               - kind
                               - cause
                               - remedy
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - flow
                           - bytes
@@ -2413,6 +2492,7 @@ spec:
                       maxLength: 40
                       description: When these values last changed.
                   description: The paths that object data took recently. Unset if there were no transfers.
+                  x-kubernetes-preserve-unknown-fields: true
                   required:
                     - periodSeconds
                     - missingNodes
@@ -2451,6 +2531,7 @@ spec:
                           drives:
                             type: integer
                             description: Number of its drives that were serving before the restart.
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - id
                       maxItems: 256
@@ -2464,6 +2545,7 @@ spec:
                     blockedMessage:
                       type: string
                       maxLength: 512
+                  x-kubernetes-preserve-unknown-fields: true
                   required:
                     - id
                     - done
@@ -2479,6 +2561,7 @@ spec:
                       maxLength: 40
                       format: date-time
                   description: The step that a change waits for, and when its progress deadline began.
+                  x-kubernetes-preserve-unknown-fields: true
                   required:
                     - step
                     - since
@@ -2493,6 +2576,7 @@ spec:
                       maxLength: 40
                       format: date-time
                   description: The wait for a referenced Secret that does not exist, and when its progress deadline began.
+                  x-kubernetes-preserve-unknown-fields: true
                   required:
                     - step
                     - since
@@ -2507,6 +2591,7 @@ spec:
                       resource:
                         type: string
                         maxLength: 255
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - pool
                       - resource
@@ -2543,6 +2628,7 @@ spec:
                         maxLength: 40
                         format: date-time
                         description: Since when the Node has not advertised a spent resource.
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - nodeName
                   maxItems: 256
@@ -2558,6 +2644,7 @@ spec:
                       notAfter:
                         type: string
                         maxLength: 40
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - name
                       - notAfter
@@ -2575,6 +2662,10 @@ spec:
                     maxLength: 32
                   maxItems: 64
                   description: IDs of the master keys that the nodes have. The first one encrypts new objects.
+                lastValidSpec:
+                  type: string
+                  maxLength: 131072
+                  description: The last valid spec, as JSON. It stays in effect while `spec` is refused.
                 config:
                   type: object
                   properties:
@@ -2583,6 +2674,7 @@ spec:
                       maxLength: 64
                     bytes:
                       type: integer
+                  x-kubernetes-preserve-unknown-fields: true
                   required:
                     - hash
                     - bytes
@@ -2607,6 +2699,7 @@ spec:
                       type: string
                       maxLength: 48
                   description: "`target` is `spec.version`. `current` is the last release that all responding nodes reported, or one that is too old for the operator."
+                  x-kubernetes-preserve-unknown-fields: true
                 endpoints:
                   type: object
                   properties:
@@ -2619,6 +2712,7 @@ spec:
                     console:
                       type: string
                       maxLength: 300
+                  x-kubernetes-preserve-unknown-fields: true
                 conditions:
                   type: array
                   items:
@@ -2645,6 +2739,7 @@ spec:
                         type: string
                         maxLength: 40
                         format: date-time
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - type
                       - status
@@ -2657,6 +2752,7 @@ spec:
                     - type
               default:
                 observedGeneration: -1
+              x-kubernetes-preserve-unknown-fields: true
           x-kubernetes-validations:
             - rule: oldSelf.spec.pools.all(o, self.spec.pools.exists(n, n.name == o.name) || (has(oldSelf.status) && has(oldSelf.status.pools) && oldSelf.status.pools.exists(s, s.name == o.name && s.state in ['Pending', 'Decommissioned'])))
               message: "expected every pool that is in use: set decommission, and remove the pool once its state is Decommissioned"

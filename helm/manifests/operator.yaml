@@ -10,8 +10,11 @@ metadata:
     app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: openlake-operator-0.6.0
+    openlake.dev/protected: "true"
   annotations:
     helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
 value: 900000000
 description: OpenLake storage pods, which jobs depend on and must not preempt.
 
@@ -61,8 +64,11 @@ metadata:
     app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: openlake-operator-0.6.0
+    openlake.dev/protected: "true"
   annotations:
     helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
   group: openlake.dev
   scope: Namespaced
@@ -138,6 +144,7 @@ spec:
                       minLength: 1
                       maxLength: 63
                       description: Namespace of the cluster, if different. The cluster's `allowedNamespaces` must permit this namespace.
+                  x-kubernetes-preserve-unknown-fields: true
                   required:
                     - name
                 bucketName:
@@ -163,6 +170,7 @@ spec:
                       x-kubernetes-int-or-string: true
                       maxLength: 32
                   description: Makes it a cache bucket, which keeps one copy of each object and evicts the oldest. Cannot be added or removed later. Excludes `versioning`, `objectLock`, `quota`, `lifecycle`, `etag` and `remote`.
+                  x-kubernetes-preserve-unknown-fields: true
                   required:
                     - maxBytes
                 versioning:
@@ -201,6 +209,7 @@ spec:
                         - AES256
                       description: "`AES256`: SSE-S3, with a master key of the cluster."
                   description: "Default encryption of new objects. `{}`: objects are encrypted only if the request asks for it."
+                  x-kubernetes-preserve-unknown-fields: true
                 quota:
                   type: object
                   properties:
@@ -391,6 +400,7 @@ spec:
                         minimum: 0
                         maximum: 86400
                         description: How long browsers may cache a preflight.
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - allowedOrigins
                       - allowedMethods
@@ -561,12 +571,13 @@ spec:
                 versioned:
                   type: boolean
                   description: Not supported. Use spec.versioning.
+              x-kubernetes-preserve-unknown-fields: true
               required:
                 - clusterRef
               x-kubernetes-validations:
                 - rule: has(self.bucketName) == has(oldSelf.bucketName) && (!has(self.bucketName) || self.bucketName == oldSelf.bucketName)
                   message: "expected no change: bucketName is immutable"
-                - rule: self.clusterRef == oldSelf.clusterRef
+                - rule: self.clusterRef.name == oldSelf.clusterRef.name && has(self.clusterRef.__namespace__) == has(oldSelf.clusterRef.__namespace__) && (!has(self.clusterRef.__namespace__) || self.clusterRef.__namespace__ == oldSelf.clusterRef.__namespace__)
                   message: "expected no change: clusterRef is immutable"
                 - rule: has(self.cache) == has(oldSelf.cache)
                   message: "expected no change: cache cannot be added or removed"
@@ -635,6 +646,7 @@ spec:
                         type: string
                         maxLength: 40
                         format: date-time
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - type
                       - status
@@ -708,6 +720,7 @@ spec:
                       format: date-time
                       description: When these values last changed.
                   description: The link that this resource manages.
+                  x-kubernetes-preserve-unknown-fields: true
                   required:
                     - target
                     - state
@@ -734,6 +747,7 @@ spec:
                     type: string
                     maxLength: 64
                   description: Hash of the desired and the stored value of each setting, used to detect drift and to revert the setting.
+              x-kubernetes-preserve-unknown-fields: true
               default:
                 observedGeneration: -1
           x-kubernetes-validations:
@@ -761,8 +775,11 @@ metadata:
     app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: openlake-operator-0.6.0
+    openlake.dev/protected: "true"
   annotations:
     helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
   group: openlake.dev
   scope: Namespaced
@@ -881,6 +898,7 @@ spec:
                   default:
                     repository: your-registry.invalid/openlake/node
                     pullPolicy: IfNotPresent
+                  x-kubernetes-preserve-unknown-fields: true
                 paused:
                   type: boolean
                   default: false
@@ -960,11 +978,13 @@ spec:
                                         type: string
                                         maxLength: 63
                                       maxItems: 64
+                                  x-kubernetes-preserve-unknown-fields: true
                                   required:
                                     - key
                                     - operator
                                 maxItems: 16
                             description: Label selector for eligible nodes. Cannot be combined with `names`.
+                            x-kubernetes-preserve-unknown-fields: true
                           names:
                             type: array
                             items:
@@ -990,6 +1010,7 @@ spec:
                             default: topology.kubernetes.io/zone
                             description: Node label that identifies the failure domain. The slots of an erasure set are spread across its values.
                         description: Node selection. Evaluated once; afterwards `status.members` determines the nodes of the pool.
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - count
                         x-kubernetes-validations:
@@ -1023,6 +1044,7 @@ spec:
                                 default: Strict
                                 description: "`Strict`: each directory must be an XFS or ext4 mount point. `Directory`: any directory, for evaluation."
                             description: "Directory drives: each of `names` under `parent`. Cannot be combined with `devices`. The paths are immutable."
+                            x-kubernetes-preserve-unknown-fields: true
                             required:
                               - parent
                               - names
@@ -1038,6 +1060,7 @@ spec:
                                 minItems: 1
                                 maxItems: 64
                             description: Raw block devices, listed in `paths`. Storage pods run privileged. Immutable.
+                            x-kubernetes-preserve-unknown-fields: true
                             required:
                               - paths
                           spares:
@@ -1053,6 +1076,7 @@ spec:
                             default: true
                             description: Whether a blank drive at the path of a lost one automatically replaces it and is healed. If false, it is rejected.
                         description: Drives of each node in the pool.
+                        x-kubernetes-preserve-unknown-fields: true
                         x-kubernetes-validations:
                           - rule: has(self.directories) != has(self.devices)
                             message: expected exactly one of directories and devices
@@ -1082,6 +1106,7 @@ spec:
                               - Minimal
                             description: With `Minimal`, a write needs only one drive more than there are data shards, and a majority. Writes then tolerate more failures, but a new object may survive the loss of only one drive until it is healed. No effect below parity 4.
                         description: Erasure coding. Defaults to the lowest parity that keeps write quorum with one node down, or to 4 in sets of 12 or more drives on 16 or more nodes. Immutable.
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - setSize
                           - parity
@@ -1094,6 +1119,7 @@ spec:
                       decommission:
                         type: boolean
                         description: Moves all objects to the other pools, then removes the pods of this pool. Cannot be unset once objects are moving.
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - name
                       - nodes
@@ -1105,9 +1131,9 @@ spec:
                         message: expected a setSize that divides the drives of the pool (nodes.count x drives per node)
                       - rule: self.nodes.count == oldSelf.nodes.count
                         message: "expected no change: count is immutable"
-                      - rule: has(self.drives.directories) == has(oldSelf.drives.directories) && (!has(self.drives.directories) || (self.drives.directories.parent == oldSelf.drives.directories.parent && self.drives.directories.names == oldSelf.drives.directories.names)) && (!has(self.drives.devices) || self.drives.devices == oldSelf.drives.devices)
+                      - rule: has(self.drives.directories) == has(oldSelf.drives.directories) && (!has(self.drives.directories) || (self.drives.directories.parent == oldSelf.drives.directories.parent && self.drives.directories.names == oldSelf.drives.directories.names)) && (!has(self.drives.devices) || self.drives.devices.paths == oldSelf.drives.devices.paths)
                         message: "expected no change: drives are immutable"
-                      - rule: has(self.erasure) == has(oldSelf.erasure) && (!has(self.erasure) || self.erasure == oldSelf.erasure)
+                      - rule: has(self.erasure) == has(oldSelf.erasure) && (!has(self.erasure) || (self.erasure.setSize == oldSelf.erasure.setSize && self.erasure.parity == oldSelf.erasure.parity && has(self.erasure.writeQuorum) == has(oldSelf.erasure.writeQuorum) && (!has(self.erasure.writeQuorum) || self.erasure.writeQuorum == oldSelf.erasure.writeQuorum)))
                         message: "expected no change: erasure is immutable"
                       - rule: self.weight == oldSelf.weight
                         message: "expected no change: weight is immutable"
@@ -1134,6 +1160,7 @@ spec:
                       maxLength: 20
                       description: Maximum bytes that the entire cluster moves per second, at least 1Mi. If unset, only client latency limits the rate.
                   description: Controls how objects move when a pool is added or decommissioned. Restarts no pod.
+                  x-kubernetes-preserve-unknown-fields: true
                   x-kubernetes-validations:
                     - rule: "!has(self.ratePerSecond) || [quantity(self.ratePerSecond.upperAscii().replace('B', '').replace(' ', '').replace('K', 'k').replace('kI', 'KI').replace('I', 'i'))].all(rate, rate.compareTo(quantity('1Mi')) >= 0 && rate.compareTo(quantity('1Ti')) <= 0)"
                       message: expected a ratePerSecond from 1Mi to 1024Gi
@@ -1155,6 +1182,7 @@ spec:
                       maxLength: 16
                       description: Printed by `openlake write-off`. Valid only for these sets and the current layout.
                   description: Removes permanently lost erasure sets, with all their objects. Cannot be undone.
+                  x-kubernetes-preserve-unknown-fields: true
                   required:
                     - sets
                     - confirmation
@@ -1189,6 +1217,7 @@ spec:
                       default:
                         resource: None
                         count: 1
+                      x-kubernetes-preserve-unknown-fields: true
                       x-kubernetes-validations:
                         - rule: "!has(self.resources) || self.resource == 'None'"
                           message: expected resource or resources, not both
@@ -1196,6 +1225,7 @@ spec:
                     rdma:
                       resource: None
                       count: 1
+                  x-kubernetes-preserve-unknown-fields: true
                 io:
                   type: object
                   properties:
@@ -1253,6 +1283,7 @@ spec:
                     engine: Auto
                     cores: Auto
                     memory: 8Gi
+                  x-kubernetes-preserve-unknown-fields: true
                   x-kubernetes-validations:
                     - rule: quantity(self.memory.upperAscii().replace('B', '').replace(' ', '').replace('K', 'k').replace('kI', 'KI').replace('I', 'i')).compareTo(quantity('64Mi')) >= 0
                       message: expected at least 64Mi of memory
@@ -1355,6 +1386,7 @@ spec:
                     adminPort: 9002
                     rdma: Auto
                     rdmaLinks: Auto
+                  x-kubernetes-preserve-unknown-fields: true
                   x-kubernetes-validations:
                     - rule: self.host
                       message: "expected true: nodes listen on their host addresses, which the pod network does not have"
@@ -1393,6 +1425,7 @@ spec:
                               minLength: 1
                               maxLength: 253
                           description: Secret with `tls.crt`, `tls.key` and `ca.crt` (cert-manager's format). All nodes present it.
+                          x-kubernetes-preserve-unknown-fields: true
                           required:
                             - name
                         caSecretRef:
@@ -1408,6 +1441,7 @@ spec:
                               maxLength: 253
                               default: ca.crt
                           description: Secret and key with the CA bundle to trust. Overrides the `ca.crt` of `secretRef`.
+                          x-kubernetes-preserve-unknown-fields: true
                           required:
                             - name
                         name:
@@ -1420,6 +1454,7 @@ spec:
                           description: Not supported. Use spec.tls.peer.mode.
                       default:
                         mode: Disabled
+                      x-kubernetes-preserve-unknown-fields: true
                       x-kubernetes-validations:
                         - rule: self.mode == 'Disabled' || has(self.secretRef)
                           message: expected secretRef with the name of the certificate's Secret if mode is Accept or Require
@@ -1452,6 +1487,7 @@ spec:
                               minLength: 1
                               maxLength: 253
                           description: TLS Secret with `tls.crt` and `tls.key`. The certificate must cover the names that clients connect to. If unset, the operator requests a certificate from cert-manager, in the Secret NAME-s3-tls.
+                          x-kubernetes-preserve-unknown-fields: true
                           required:
                             - name
                         issuerRef:
@@ -1472,6 +1508,7 @@ spec:
                               maxLength: 253
                               default: cert-manager.io
                           description: "cert-manager issuer: `name`, `kind` (`Issuer` or `ClusterIssuer`) and `group`. Defaults to a CA for this cluster."
+                          x-kubernetes-preserve-unknown-fields: true
                           required:
                             - name
                         enabled:
@@ -1479,6 +1516,7 @@ spec:
                           description: Not supported. Use spec.tls.s3.mode.
                       default:
                         mode: Auto
+                      x-kubernetes-preserve-unknown-fields: true
                       x-kubernetes-validations:
                         - rule: "!(has(self.secretRef) && has(self.issuerRef))"
                           message: expected secretRef or issuerRef, not both
@@ -1497,6 +1535,7 @@ spec:
                       mode: Disabled
                     s3:
                       mode: Auto
+                  x-kubernetes-preserve-unknown-fields: true
                   x-kubernetes-validations:
                     - rule: "!has(self.mode)"
                       message: expected spec.tls.s3.mode or spec.tls.peer.mode instead of this field
@@ -1529,14 +1568,17 @@ spec:
                                 minLength: 1
                                 maxLength: 253
                                 default: secretKey
+                            x-kubernetes-preserve-unknown-fields: true
                             required:
                               - name
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - secretRef
                       minItems: 1
                       maxItems: 2
                       description: One or two Secrets with root credentials. Both are valid, which allows rotation. If unset, one is generated.
                   default: {}
+                  x-kubernetes-preserve-unknown-fields: true
                 allowedNamespaces:
                   type: object
                   properties:
@@ -1676,6 +1718,7 @@ spec:
                               maxLength: 253
                               default: token
                           description: Secret with a Vault token that may use the keys. Nodes renew it. Takes precedence over `kubernetesAuth`.
+                          x-kubernetes-preserve-unknown-fields: true
                           required:
                             - name
                         kubernetesAuth:
@@ -1697,6 +1740,7 @@ spec:
                               maxLength: 253
                               default: vault
                               description: Audience of the ServiceAccount token that nodes log in with. Setting or changing it restarts the pods.
+                          x-kubernetes-preserve-unknown-fields: true
                           required:
                             - role
                         caSecretRef:
@@ -1712,11 +1756,14 @@ spec:
                               maxLength: 253
                               default: ca.crt
                           description: Secret with the CA bundle of the Vault server, if it uses a private CA.
+                          x-kubernetes-preserve-unknown-fields: true
                           required:
                             - name
+                      x-kubernetes-preserve-unknown-fields: true
                       required:
                         - address
                   default: {}
+                  x-kubernetes-preserve-unknown-fields: true
                   x-kubernetes-validations:
                     - rule: "!has(self.kms) || has(self.kms.tokenSecretRef) || has(self.kms.kubernetesAuth)"
                       message: expected kms with tokenSecretRef or kubernetesAuth, which nodes use to authenticate to Vault
@@ -1799,8 +1846,10 @@ spec:
                                 minLength: 1
                                 maxLength: 253
                             description: Secret with `username` and `password` for the proxy's Basic authentication.
+                            x-kubernetes-preserve-unknown-fields: true
                             required:
                               - name
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - url
                       credentials:
@@ -1814,6 +1863,7 @@ spec:
                                 minLength: 1
                                 maxLength: 253
                             description: Secret with `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` and, optionally, `AWS_SESSION_TOKEN`.
+                            x-kubernetes-preserve-unknown-fields: true
                             required:
                               - name
                           webIdentity:
@@ -1840,12 +1890,14 @@ spec:
                                 pattern: ^/
                                 maxLength: 4096
                                 description: File with an OIDC token that nodes use instead of a projected one. Required for a local cluster.
+                            x-kubernetes-preserve-unknown-fields: true
                             required:
                               - roleArn
                               - stsEndpoint
                           anonymous:
                             type: boolean
                             description: If `true`, requests are not signed, as for a public dataset.
+                        x-kubernetes-preserve-unknown-fields: true
                       caSecretRef:
                         type: object
                         properties:
@@ -1859,6 +1911,7 @@ spec:
                             maxLength: 253
                             default: ca.crt
                         description: Secret with the CA bundle of the service and of STS, if they use a private CA.
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - name
                       timeoutSeconds:
@@ -1927,6 +1980,7 @@ spec:
                           maxLength: 1024
                         maxItems: 64
                         description: Not supported. Use spec.remotes[].allow[].modes.
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - name
                       - credentials
@@ -2028,6 +2082,7 @@ spec:
                     type: ClusterIP
                     internalTrafficPolicy: Cluster
                     accessLog: "Off"
+                  x-kubernetes-preserve-unknown-fields: true
                   x-kubernetes-validations:
                     - rule: "!has(self.domains) || !has(self.websiteDomains) || !self.websiteDomains.exists(n, n in self.domains)"
                       message: "expected websiteDomains that are not in domains: a name is either an S3 endpoint or a website endpoint"
@@ -2073,6 +2128,7 @@ spec:
                           description: Annotations of the console's Service.
                       default:
                         type: ClusterIP
+                      x-kubernetes-preserve-unknown-fields: true
                     ingress:
                       type: object
                       properties:
@@ -2103,6 +2159,7 @@ spec:
                             maxLength: 4096
                           maxProperties: 32
                           description: Annotations of the Ingress.
+                      x-kubernetes-preserve-unknown-fields: true
                       required:
                         - host
                     oidc:
@@ -2154,8 +2211,10 @@ spec:
                               maxLength: 253
                               default: clientSecret
                           description: Secret with the client secret. If unset, the console is a public client.
+                          x-kubernetes-preserve-unknown-fields: true
                           required:
                             - name
+                      x-kubernetes-preserve-unknown-fields: true
                       required:
                         - issuer
                         - clientId
@@ -2164,6 +2223,7 @@ spec:
                     enabled: true
                     service:
                       type: ClusterIP
+                  x-kubernetes-preserve-unknown-fields: true
                   x-kubernetes-validations:
                     - rule: "!has(self.ingress) || has(self.ingress.s3Host) || has(self.s3Url)"
                       message: expected ingress.s3Host or s3Url, because browsers call the S3 API directly
@@ -2196,6 +2256,7 @@ spec:
                             maxLength: 32
                           maxProperties: 16
                       description: "Resource requests and limits. Default requests: 1 CPU, and the memory that `io.memory` requires."
+                      x-kubernetes-preserve-unknown-fields: true
                     tolerations:
                       type: array
                       items:
@@ -2221,6 +2282,7 @@ spec:
                           tolerationSeconds:
                             type: integer
                             minimum: 0
+                        x-kubernetes-preserve-unknown-fields: true
                       maxItems: 32
                       description: Tolerations in addition to the built-in ones for the taints of GPU nodes. They must not cover the taints of a drain.
                     priorityClassName:
@@ -2259,6 +2321,7 @@ spec:
                           minLength: 1
                           maxLength: 128
                       description: SELinux context of the containers. If unset, the container runtime assigns one.
+                      x-kubernetes-preserve-unknown-fields: true
                     runAsUser:
                       type: integer
                       minimum: 0
@@ -2280,6 +2343,7 @@ spec:
                           value:
                             type: string
                             maxLength: 4096
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - name
                           - value
@@ -2303,6 +2367,7 @@ spec:
                       maxProperties: 32
                       description: Additional annotations of storage pods.
                   default: {}
+                  x-kubernetes-preserve-unknown-fields: true
                   x-kubernetes-validations:
                     - rule: "!has(self.env) || self.env.all(e, e.name != 'NODE_NAME')"
                       message: expected a variable other than NODE_NAME, which is reserved
@@ -2354,6 +2419,7 @@ spec:
                     availability: KeepWritable
                     minReadySeconds: 30
                     progressDeadlineSeconds: 900
+                  x-kubernetes-preserve-unknown-fields: true
                 disruption:
                   type: object
                   properties:
@@ -2414,6 +2480,7 @@ spec:
                                 maxLength: 32
                               maxProperties: 16
                           description: "Requests and limits of guard pods. Defaults: 1m and 48Mi, limited to 100m and 96Mi."
+                          x-kubernetes-preserve-unknown-fields: true
                         labels:
                           type: object
                           additionalProperties:
@@ -2428,10 +2495,12 @@ spec:
                             maxLength: 4096
                           maxProperties: 32
                           description: Annotations of guard pods. They can override those that keep autoscalers away.
+                      x-kubernetes-preserve-unknown-fields: true
                   default:
                     guard: true
                     keep: Writable
                     maxUnavailableNodes: 1
+                  x-kubernetes-preserve-unknown-fields: true
                 replacement:
                   type: object
                   properties:
@@ -2460,6 +2529,7 @@ spec:
                           poweredOff:
                             type: boolean
                             description: Confirms that the old node is powered off and stays off. Required if too few members of a set are up to fence it.
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - id
                           - incarnation
@@ -2515,12 +2585,16 @@ spec:
                                       type: string
                                       maxLength: 63
                                     maxItems: 64
+                                x-kubernetes-preserve-unknown-fields: true
                                 required:
                                   - key
                                   - operator
                               maxItems: 16
                           description: Label selector that spares must match, in addition to the requirements of the pool. Required with `nodes.names`.
+                          x-kubernetes-preserve-unknown-fields: true
                       description: Enables automatic replacement of nodes that are down or marked for removal. If unset, it is disabled.
+                      x-kubernetes-preserve-unknown-fields: true
+                  x-kubernetes-preserve-unknown-fields: true
                 complianceLock:
                   type: string
                   maxLength: 1024
@@ -2532,6 +2606,7 @@ spec:
                     maxLength: 1024
                   maxItems: 64
                   description: Not supported. Use spec.network.rdmaClientNetworks.
+              x-kubernetes-preserve-unknown-fields: true
               required:
                 - version
                 - pools
@@ -2618,6 +2693,7 @@ spec:
                               maxLength: 13
                             maxItems: 16
                             description: The slots, each as `MEMBER/DRIVE`. The format is compact because there may be thousands.
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - id
                           - pool
@@ -2649,6 +2725,7 @@ spec:
                                 type: integer
                               nodes:
                                 type: integer
+                            x-kubernetes-preserve-unknown-fields: true
                             required:
                               - drives
                               - nodes
@@ -2659,9 +2736,11 @@ spec:
                                 type: integer
                               nodes:
                                 type: integer
+                            x-kubernetes-preserve-unknown-fields: true
                             required:
                               - drives
                               - nodes
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - name
                           - setSize
@@ -2683,6 +2762,7 @@ spec:
                             items:
                               type: integer
                             maxItems: 4096
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - epoch
                           - sets
@@ -2703,6 +2783,7 @@ spec:
                             items:
                               type: integer
                             maxItems: 4096
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - epoch
                           - weights
@@ -2729,6 +2810,7 @@ spec:
                             type: integer
                           incarnation:
                             type: integer
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - nodeName
                           - id
@@ -2738,6 +2820,7 @@ spec:
                     provisional:
                       type: boolean
                       description: Set while `spec.adopt` waits for the layout that the drives store.
+                  x-kubernetes-preserve-unknown-fields: true
                   required:
                     - epoch
                     - hash
@@ -2793,6 +2876,7 @@ spec:
                             online:
                               type: boolean
                               description: Whether the node is Ready. It is fenced either way.
+                          x-kubernetes-preserve-unknown-fields: true
                           required:
                             - nodeName
                             - incarnation
@@ -2865,9 +2949,11 @@ spec:
                             type: integer
                             description: Estimated time left at the current rate. Unset if unknown.
                         description: Healing progress of the member's drives, rounded to two significant digits.
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - drives
                           - objectsDone
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - id
                       - pool
@@ -2911,6 +2997,7 @@ spec:
                       capacityBytes:
                         type: integer
                         description: Usable capacity, rounded to two significant digits.
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - name
                       - state
@@ -2961,6 +3048,7 @@ spec:
                           reason:
                             type: string
                             maxLength: 512
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - bucket
                           - key
@@ -2969,6 +3057,7 @@ spec:
                       maxItems: 10
                       description: The first objects that cannot be moved.
                   description: Progress of the current move between pools. Absent if there is none.
+                  x-kubernetes-preserve-unknown-fields: true
                   required:
                     - state
                     - movedBytes
@@ -3004,6 +3093,7 @@ spec:
                       reason:
                         type: string
                         maxLength: 512
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - id
                       - state
@@ -3023,6 +3113,7 @@ spec:
                       type: integer
                     unknown:
                       type: integer
+                  x-kubernetes-preserve-unknown-fields: true
                   required:
                     - healthy
                     - degraded
@@ -3043,6 +3134,7 @@ spec:
                       reason:
                         type: string
                         maxLength: 1024
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - nodeName
                       - pool
@@ -3076,6 +3168,7 @@ spec:
                         type: string
                         maxLength: 40
                         description: When these values last changed.
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - bucket
                       - state
@@ -3123,6 +3216,7 @@ spec:
                                 share:
                                   type: number
                                   description: Fraction of the flow's bytes, from 0 to 1.
+                              x-kubernetes-preserve-unknown-fields: true
                               required:
                                 - path
                                 - bytes
@@ -3156,6 +3250,7 @@ spec:
                                 type: boolean
                                 description: True if RDMA has worked since it last occurred. It then has no remedy.
                             description: The main reason for a slow path. Unset if all bytes took fast ones.
+                            x-kubernetes-preserve-unknown-fields: true
                             required:
                               - reason
                               - bytes
@@ -3163,6 +3258,7 @@ spec:
                               - kind
                               - cause
                               - remedy
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - flow
                           - bytes
@@ -3173,6 +3269,7 @@ spec:
                       maxLength: 40
                       description: When these values last changed.
                   description: The paths that object data took recently. Unset if there were no transfers.
+                  x-kubernetes-preserve-unknown-fields: true
                   required:
                     - periodSeconds
                     - missingNodes
@@ -3211,6 +3308,7 @@ spec:
                           drives:
                             type: integer
                             description: Number of its drives that were serving before the restart.
+                        x-kubernetes-preserve-unknown-fields: true
                         required:
                           - id
                       maxItems: 256
@@ -3224,6 +3322,7 @@ spec:
                     blockedMessage:
                       type: string
                       maxLength: 512
+                  x-kubernetes-preserve-unknown-fields: true
                   required:
                     - id
                     - done
@@ -3239,6 +3338,7 @@ spec:
                       maxLength: 40
                       format: date-time
                   description: The step that a change waits for, and when its progress deadline began.
+                  x-kubernetes-preserve-unknown-fields: true
                   required:
                     - step
                     - since
@@ -3253,6 +3353,7 @@ spec:
                       maxLength: 40
                       format: date-time
                   description: The wait for a referenced Secret that does not exist, and when its progress deadline began.
+                  x-kubernetes-preserve-unknown-fields: true
                   required:
                     - step
                     - since
@@ -3267,6 +3368,7 @@ spec:
                       resource:
                         type: string
                         maxLength: 255
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - pool
                       - resource
@@ -3303,6 +3405,7 @@ spec:
                         maxLength: 40
                         format: date-time
                         description: Since when the Node has not advertised a spent resource.
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - nodeName
                   maxItems: 256
@@ -3318,6 +3421,7 @@ spec:
                       notAfter:
                         type: string
                         maxLength: 40
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - name
                       - notAfter
@@ -3335,6 +3439,10 @@ spec:
                     maxLength: 32
                   maxItems: 64
                   description: IDs of the master keys that the nodes have. The first one encrypts new objects.
+                lastValidSpec:
+                  type: string
+                  maxLength: 131072
+                  description: The last valid spec, as JSON. It stays in effect while `spec` is refused.
                 config:
                   type: object
                   properties:
@@ -3343,6 +3451,7 @@ spec:
                       maxLength: 64
                     bytes:
                       type: integer
+                  x-kubernetes-preserve-unknown-fields: true
                   required:
                     - hash
                     - bytes
@@ -3367,6 +3476,7 @@ spec:
                       type: string
                       maxLength: 48
                   description: "`target` is `spec.version`. `current` is the last release that all responding nodes reported, or one that is too old for the operator."
+                  x-kubernetes-preserve-unknown-fields: true
                 endpoints:
                   type: object
                   properties:
@@ -3379,6 +3489,7 @@ spec:
                     console:
                       type: string
                       maxLength: 300
+                  x-kubernetes-preserve-unknown-fields: true
                 conditions:
                   type: array
                   items:
@@ -3405,6 +3516,7 @@ spec:
                         type: string
                         maxLength: 40
                         format: date-time
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - type
                       - status
@@ -3417,6 +3529,7 @@ spec:
                     - type
               default:
                 observedGeneration: -1
+              x-kubernetes-preserve-unknown-fields: true
           x-kubernetes-validations:
             - rule: oldSelf.spec.pools.all(o, self.spec.pools.exists(n, n.name == o.name) || (has(oldSelf.status) && has(oldSelf.status.pools) && oldSelf.status.pools.exists(s, s.name == o.name && s.state in ['Pending', 'Decommissioned'])))
               message: "expected every pool that is in use: set decommission, and remove the pool once its state is Decommissioned"
@@ -3460,8 +3573,11 @@ metadata:
     app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: openlake-operator-0.6.0
+    openlake.dev/protected: "true"
   annotations:
     helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
   group: openlake.dev
   scope: Namespaced
@@ -3532,6 +3648,7 @@ spec:
                       minLength: 1
                       maxLength: 63
                       description: Namespace of the cluster, if different. The cluster's `allowedNamespaces` must permit this namespace.
+                  x-kubernetes-preserve-unknown-fields: true
                   required:
                     - name
                 buckets:
@@ -3613,10 +3730,11 @@ spec:
                   type: string
                   maxLength: 1024
                   description: Not supported. Use a policy that names the prefix.
+              x-kubernetes-preserve-unknown-fields: true
               required:
                 - clusterRef
               x-kubernetes-validations:
-                - rule: self.clusterRef == oldSelf.clusterRef
+                - rule: self.clusterRef.name == oldSelf.clusterRef.name && has(self.clusterRef.__namespace__) == has(oldSelf.clusterRef.__namespace__) && (!has(self.clusterRef.__namespace__) || self.clusterRef.__namespace__ == oldSelf.clusterRef.__namespace__)
                   message: "expected no change: clusterRef is immutable"
                 - rule: "!has(self.policy)"
                   message: expected spec.policies instead of this field
@@ -3655,6 +3773,7 @@ spec:
                         type: string
                         maxLength: 40
                         format: date-time
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - type
                       - status
@@ -3696,6 +3815,7 @@ spec:
                       statement:
                         type: string
                         description: The statement, as JSON.
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - policy
                       - statement
@@ -3711,9 +3831,11 @@ spec:
                       maxLength: 40
                       format: date-time
                   description: The previous access key, and when it is revoked.
+                  x-kubernetes-preserve-unknown-fields: true
                   required:
                     - accessKeyId
                     - until
+              x-kubernetes-preserve-unknown-fields: true
               default:
                 observedGeneration: -1
           x-kubernetes-validations:
@@ -4160,3 +4282,291 @@ spec:
             matchLabels:
               app.kubernetes.io/name: openlake-operator
               app.kubernetes.io/instance: openlake-operator
+
+---
+# Source: openlake-operator/templates/deletion-policy.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: openlake-openlake-operator-deletion
+  labels:
+    app.kubernetes.io/name: openlake-operator
+    app.kubernetes.io/instance: openlake-operator
+    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: openlake-operator-0.6.0
+  annotations:
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
+  finalizers: [openlake.dev/protection]
+spec:
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector:
+      matchLabels: { openlake.dev/protected: "true" }
+    resourceRules:
+      - { apiGroups: [""], apiVersions: [v1], resources: [namespaces], operations: [DELETE], scope: "*" }
+      - { apiGroups: [apiextensions.k8s.io], apiVersions: [v1], resources: [customresourcedefinitions], operations: [DELETE], scope: "*" }
+      - { apiGroups: [scheduling.k8s.io], apiVersions: [v1], resources: [priorityclasses], operations: [DELETE], scope: "*" }
+  validations:
+    - expression: "false"
+      reason: Forbidden
+      messageExpression: >-
+        'it is kept, because OpenLake clusters or their master keys depend on it. To delete it, first run: kubectl label ' +
+        request.resource.resource + ' ' + oldObject.metadata.name + ' openlake.dev/protected-'
+---
+# Source: openlake-operator/templates/downgrade-policy.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: openlake-openlake-operator-crd-downgrade
+  labels:
+    app.kubernetes.io/name: openlake-operator
+    app.kubernetes.io/instance: openlake-operator
+    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: openlake-operator-0.6.0
+  annotations:
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
+spec:
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+      - apiGroups: [apiextensions.k8s.io]
+        apiVersions: [v1]
+        resources: [customresourcedefinitions]
+        resourceNames: [openlakebuckets.openlake.dev, openlakeclusters.openlake.dev, openlakeusers.openlake.dev]
+        operations: [UPDATE]
+        scope: "*"
+  variables:
+    - name: preserves
+      expression: |-
+        [dyn(oldObject), dyn(object)].map(crd, crd.spec.versions.all(version,
+          'x-kubernetes-preserve-unknown-fields' in version.schema.openAPIV3Schema.properties.spec))
+  validations:
+    - expression: "!variables.preserves[0] || variables.preserves[1]"
+      message: >-
+        this older CRD would erase newer fields from all resources: install the older chart with crds.enabled=false, as "Go back to the
+        previous chart" in docs/operating/upgrading.md describes
+---
+# Source: openlake-operator/templates/unknown-fields-policy.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: openlake-openlake-operator-unknown-fields
+  labels:
+    app.kubernetes.io/name: openlake-operator
+    app.kubernetes.io/instance: openlake-operator
+    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: openlake-operator-0.6.0
+spec:
+  failurePolicy: Ignore
+  paramKind: { apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition }
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+      - { apiGroups: [openlake.dev], apiVersions: ["*"], resources: ["*"], operations: [CREATE, UPDATE], scope: "*" }
+  matchConditions:
+    - name: spec-changes
+      expression: oldObject == null || object.spec != oldObject.spec
+  variables:
+    # As many as the longest list of objects has entries.
+    - name: positions
+      expression: "[0,1,2,3,4,5,6,7,8,9,10,11,12,13,14,15,16,17,18,19,20,21,22,23,24,25,26,27,28,29,30,31,32,33,34,35,36,37,38,39,40,41,42,43,44,45,46,47,48,49,50,51,52,53,54,55,56,57,58,59,60,61,62,63,64,65,66,67,68,69,70,71,72,73,74,75,76,77,78,79,80,81,82,83,84,85,86,87,88,89,90,91,92,93,94,95,96,97,98,99,100,101,102,103,104,105,106,107,108,109,110,111,112,113,114,115,116,117,118,119,120,121,122,123,124,125,126,127,128,129,130,131,132,133,134,135,136,137,138,139,140,141,142,143,144,145,146,147,148,149,150,151,152,153,154,155,156,157,158,159,160,161,162,163,164,165,166,167,168,169,170,171,172,173,174,175,176,177,178,179,180,181,182,183,184,185,186,187,188,189,190,191,192,193,194,195,196,197,198,199,200,201,202,203,204,205,206,207,208,209,210,211,212,213,214,215,216,217,218,219,220,221,222,223,224,225,226,227,228,229,230,231,232,233,234,235,236,237,238,239,240,241,242,243,244,245,246,247,248,249,250,251,252,253,254,255]"
+    - name: schema
+      expression: params.spec.versions.filter(version, version.name == request.kind.version)[0].schema.openAPIV3Schema.properties.spec
+    # For the new spec, and in an update also for the old one: a list of [path, key, known keys].
+    - name: unknown
+      expression: |-
+        (oldObject == null ? [object] : [object, oldObject])
+          .map(resource, {'value': dyn(resource.spec), 'schema': dyn(variables.schema), 'path': dyn('spec')})
+          .map(at, at.value.map(key, !(key in at.schema.properties)
+          ? string(at.path) + '\t' + key + '\t' + at.schema.properties.filter(name,
+              !at.schema.properties[name].?description.orValue('').startsWith('Not supported.')).join(' ') + '\n'
+          : [at.schema.properties[key].?items.orValue(at.schema.properties[key])].filter(schema, has(schema.properties)).map(schema,
+              (type(at.value[key]) == list
+                ? variables.positions.filter(i, i < size(at.value[key])).map(i,
+                    {'value': dyn(at.value[key][i]), 'schema': dyn(schema), 'path': dyn(at.path + '.' + key + '[' + string(i) + ']')})
+                : [{'value': dyn(at.value[key]), 'schema': dyn(schema), 'path': dyn(at.path + '.' + key)}]
+              ).filter(at, type(at.value) == map).map(at, at.value.map(key, !(key in at.schema.properties)
+          ? string(at.path) + '\t' + key + '\t' + at.schema.properties.filter(name,
+              !at.schema.properties[name].?description.orValue('').startsWith('Not supported.')).join(' ') + '\n'
+          : [at.schema.properties[key].?items.orValue(at.schema.properties[key])].filter(schema, has(schema.properties)).map(schema,
+              (type(at.value[key]) == list
+                ? variables.positions.filter(i, i < size(at.value[key])).map(i,
+                    {'value': dyn(at.value[key][i]), 'schema': dyn(schema), 'path': dyn(at.path + '.' + key + '[' + string(i) + ']')})
+                : [{'value': dyn(at.value[key]), 'schema': dyn(schema), 'path': dyn(at.path + '.' + key)}]
+              ).filter(at, type(at.value) == map).map(at, at.value.map(key, !(key in at.schema.properties)
+          ? string(at.path) + '\t' + key + '\t' + at.schema.properties.filter(name,
+              !at.schema.properties[name].?description.orValue('').startsWith('Not supported.')).join(' ') + '\n'
+          : [at.schema.properties[key].?items.orValue(at.schema.properties[key])].filter(schema, has(schema.properties)).map(schema,
+              (type(at.value[key]) == list
+                ? variables.positions.filter(i, i < size(at.value[key])).map(i,
+                    {'value': dyn(at.value[key][i]), 'schema': dyn(schema), 'path': dyn(at.path + '.' + key + '[' + string(i) + ']')})
+                : [{'value': dyn(at.value[key]), 'schema': dyn(schema), 'path': dyn(at.path + '.' + key)}]
+              ).filter(at, type(at.value) == map).map(at, at.value.map(key, !(key in at.schema.properties)
+          ? string(at.path) + '\t' + key + '\t' + at.schema.properties.filter(name,
+              !at.schema.properties[name].?description.orValue('').startsWith('Not supported.')).join(' ') + '\n'
+          : [at.schema.properties[key].?items.orValue(at.schema.properties[key])].filter(schema, has(schema.properties)).map(schema,
+              (type(at.value[key]) == list
+                ? variables.positions.filter(i, i < size(at.value[key])).map(i,
+                    {'value': dyn(at.value[key][i]), 'schema': dyn(schema), 'path': dyn(at.path + '.' + key + '[' + string(i) + ']')})
+                : [{'value': dyn(at.value[key]), 'schema': dyn(schema), 'path': dyn(at.path + '.' + key)}]
+              ).filter(at, type(at.value) == map).map(at, at.value.map(key, !(key in at.schema.properties)
+          ? string(at.path) + '\t' + key + '\t' + at.schema.properties.filter(name,
+              !at.schema.properties[name].?description.orValue('').startsWith('Not supported.')).join(' ') + '\n'
+          : [at.schema.properties[key].?items.orValue(at.schema.properties[key])].filter(schema, has(schema.properties)).map(schema,
+              (type(at.value[key]) == list
+                ? variables.positions.filter(i, i < size(at.value[key])).map(i,
+                    {'value': dyn(at.value[key][i]), 'schema': dyn(schema), 'path': dyn(at.path + '.' + key + '[' + string(i) + ']')})
+                : [{'value': dyn(at.value[key]), 'schema': dyn(schema), 'path': dyn(at.path + '.' + key)}]
+              ).filter(at, type(at.value) == map).map(at, at.value.map(key, !(key in at.schema.properties)
+          ? string(at.path) + '\t' + key + '\t' + at.schema.properties.filter(name,
+              !at.schema.properties[name].?description.orValue('').startsWith('Not supported.')).join(' ') + '\n'
+          : [at.schema.properties[key].?items.orValue(at.schema.properties[key])].filter(schema, has(schema.properties)).map(schema,
+              (type(at.value[key]) == list
+                ? variables.positions.filter(i, i < size(at.value[key])).map(i,
+                    {'value': dyn(at.value[key][i]), 'schema': dyn(schema), 'path': dyn(at.path + '.' + key + '[' + string(i) + ']')})
+                : [{'value': dyn(at.value[key]), 'schema': dyn(schema), 'path': dyn(at.path + '.' + key)}]
+              ).filter(at, type(at.value) == map).map(at, '').join()).join()).join()).join()).join()).join()).join()).join()).join()).join()).join()).join()).join()).join()).join()).join()).join()).join())
+          .map(text, text.split('\n').filter(line, line != '').map(line, line.split('\t')))
+    - name: added
+      expression: |-
+        variables.unknown[0].filter(field,
+          oldObject == null || !variables.unknown[1].exists(old, old[0] == field[0] && old[1] == field[1]))
+    - name: key
+      expression: variables.added[0][1]
+    - name: known
+      expression: variables.added[0][2].split(' ')
+    # The letters that only one of the two names has, and the difference in length.
+    - name: distances
+      expression: |-
+        [string(variables.key).lowerAscii()].map(key, variables.known.map(name, string(name).lowerAscii()).map(name,
+          size(key.split('').filter(letter, !name.contains(letter))) + size(name.split('').filter(letter, !key.contains(letter))) +
+          [size(key) - size(name), size(name) - size(key)].max()))[0]
+    - name: nearest
+      expression: variables.known[variables.distances.indexOf(variables.distances.min())]
+  validations:
+    - expression: size(variables.added) == 0
+      message: the spec has an unknown field
+      messageExpression: |-
+        'unknown field "' + variables.added[0][0] + '.' + variables.key + '": expected ' + (
+          !variables.key.matches('^[ -~]*$') ? 'a name in ASCII, without a character such as a no-break space'
+          : variables.distances.min() <= 2 + size(variables.nearest) / 3 ? variables.nearest + ' (the nearest known field)'
+          : 'one of ' + variables.known.join(', '))
+---
+# Source: openlake-operator/templates/deletion-policy.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: openlake-openlake-operator-deletion
+  labels:
+    app.kubernetes.io/name: openlake-operator
+    app.kubernetes.io/instance: openlake-operator
+    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: openlake-operator-0.6.0
+  annotations:
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
+  finalizers: [openlake.dev/protection]
+spec:
+  policyName: openlake-openlake-operator-deletion
+  validationActions: [Deny]
+
+---
+# Source: openlake-operator/templates/downgrade-policy.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: openlake-openlake-operator-crd-downgrade
+  labels:
+    app.kubernetes.io/name: openlake-operator
+    app.kubernetes.io/instance: openlake-operator
+    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: openlake-operator-0.6.0
+  annotations:
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
+spec:
+  policyName: openlake-openlake-operator-crd-downgrade
+  validationActions: [Deny]
+
+---
+# Source: openlake-operator/templates/unknown-fields-policy.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: openlake-openlake-operator-unknown-fields-openlakebuckets
+  labels:
+    app.kubernetes.io/name: openlake-operator
+    app.kubernetes.io/instance: openlake-operator
+    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: openlake-operator-0.6.0
+spec:
+  policyName: openlake-openlake-operator-unknown-fields
+  validationActions: [Deny]
+  paramRef: { name: openlakebuckets.openlake.dev, parameterNotFoundAction: Allow }
+  matchResources:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+      - { apiGroups: [openlake.dev], apiVersions: ["*"], resources: [openlakebuckets], operations: [CREATE, UPDATE], scope: "*" }
+---
+# Source: openlake-operator/templates/unknown-fields-policy.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: openlake-openlake-operator-unknown-fields-openlakeclusters
+  labels:
+    app.kubernetes.io/name: openlake-operator
+    app.kubernetes.io/instance: openlake-operator
+    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: openlake-operator-0.6.0
+spec:
+  policyName: openlake-openlake-operator-unknown-fields
+  validationActions: [Deny]
+  paramRef: { name: openlakeclusters.openlake.dev, parameterNotFoundAction: Allow }
+  matchResources:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+      - { apiGroups: [openlake.dev], apiVersions: ["*"], resources: [openlakeclusters], operations: [CREATE, UPDATE], scope: "*" }
+---
+# Source: openlake-operator/templates/unknown-fields-policy.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: openlake-openlake-operator-unknown-fields-openlakeusers
+  labels:
+    app.kubernetes.io/name: openlake-operator
+    app.kubernetes.io/instance: openlake-operator
+    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: openlake-operator-0.6.0
+spec:
+  policyName: openlake-openlake-operator-unknown-fields
+  validationActions: [Deny]
+  paramRef: { name: openlakeusers.openlake.dev, parameterNotFoundAction: Allow }
+  matchResources:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+      - { apiGroups: [openlake.dev], apiVersions: ["*"], resources: [openlakeusers], operations: [CREATE, UPDATE], scope: "*" }

@@ -4,5 +4,5 @@ description: Kubernetes operator for OpenLake, an S3-compatible, erasure-coded o
 type: application
 version: 0.6.0
 appVersion: 0.6.0
-kubeVersion: ">=1.29.0-0"
+kubeVersion: ">=1.30.0-0"
 keywords: [s3, object storage, erasure coding, nvme]

@@ -26,6 +26,9 @@ crds:
   # Keeps the CRDs, and with them every cluster, when the chart is uninstalled.
   keep: true
 
+# For manifests that `helm template` renders: the API server refuses to delete the CRDs and the PriorityClass, as `kubectl delete -f` would.
+deletionProtection: false
+
 rbac:
   create: true
 

@@ -2,8 +2,8 @@
  * Rules for specs that can never work, but that earlier releases admitted.
  *
  * The API server refuses to create such a resource, and to introduce the mistake. It accepts every update of a resource that already has
- * it, and the operator does not repeat these rules, so such a resource works as far as it did. Kubernetes 1.29 has neither validation
- * ratcheting nor `optionalOldSelf`, so each rule becomes two, which validate the whole resource.
+ * it, and the operator does not repeat these rules, so such a resource works as far as it did. Validation ratcheting and
+ * `optionalOldSelf` can be disabled before Kubernetes 1.33, so each rule becomes two, which validate the whole resource.
  */
 import type { Json } from './structural-schema.ts';
 

@@ -130,6 +130,14 @@ function validationOf({ cel, expected }: { readonly cel: string; readonly expect
 /** kstatus takes a resource without a status for one that is ready. */
 const UNOBSERVED = { default: { observedGeneration: -1 } } as const;
 
+/** Field by field, so that an unknown one can be removed. CEL reserves the word `namespace`. */
+const SAME_CLUSTER = {
+  rule:
+    'self.clusterRef.name == oldSelf.clusterRef.name && has(self.clusterRef.__namespace__) == has(oldSelf.clusterRef.__namespace__) && ' +
+    '(!has(self.clusterRef.__namespace__) || self.clusterRef.__namespace__ == oldSelf.clusterRef.__namespace__)',
+  message: 'expected no change: clusterRef is immutable',
+} as const;
+
 function buildBucketCrd(): Json {
   const spec = structural(BucketSpecSchema);
   spec['x-kubernetes-validations'] = [
@@ -137,7 +145,7 @@ function buildBucketCrd(): Json {
       rule: 'has(self.bucketName) == has(oldSelf.bucketName) && (!has(self.bucketName) || self.bucketName == oldSelf.bucketName)',
       message: 'expected no change: bucketName is immutable',
     },
-    { rule: 'self.clusterRef == oldSelf.clusterRef', message: 'expected no change: clusterRef is immutable' },
+    SAME_CLUSTER,
     { rule: 'has(self.cache) == has(oldSelf.cache)', message: 'expected no change: cache cannot be added or removed' },
     ...NOT_FOR_CACHES.map((field) => ({
       rule: `!has(self.cache) || !has(self.${field})`,
@@ -168,9 +176,7 @@ function buildBucketCrd(): Json {
 
 function buildUserCrd(): Json {
   const spec = structural(UserSpecSchema);
-  spec['x-kubernetes-validations'] = [
-    { rule: 'self.clusterRef == oldSelf.clusterRef', message: 'expected no change: clusterRef is immutable' },
-  ];
+  spec['x-kubernetes-validations'] = [SAME_CLUSTER];
   refuseMistakes(spec, userMistakes);
   return definition({
     kind: USER_KIND,

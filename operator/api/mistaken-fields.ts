@@ -1,10 +1,7 @@
 /**
  * Fields that do not exist, but that people write for a restriction: one level off, or under the name that another API has for it.
  *
- * The API server would drop them, and the restriction with them, if the tool only warns. So the CRD declares each, with a rule that
- * refuses it. Their objects cannot be `guarded` (unknown-fields.ts), or `kubectl` would refuse no misspelled field in them any more.
- * Nor is `additionalProperties: true` a way to keep them: with it, an admission policy for the resource can crash kube-controller-manager
- * (https://github.com/kubernetes/kubernetes/issues/135145).
+ * The nearest known name would be a wrong hint. So the CRD declares each, with a rule that refuses it and names the right field.
  */
 import type { Json } from './structural-schema.ts';
 

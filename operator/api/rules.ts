@@ -305,7 +305,7 @@ export const poolTransitions: readonly Transition<PoolSpec>[] = [
       'has(self.drives.directories) == has(oldSelf.drives.directories) && ' +
       '(!has(self.drives.directories) || (self.drives.directories.parent == oldSelf.drives.directories.parent && ' +
       'self.drives.directories.names == oldSelf.drives.directories.names)) && ' +
-      '(!has(self.drives.devices) || self.drives.devices == oldSelf.drives.devices)',
+      '(!has(self.drives.devices) || self.drives.devices.paths == oldSelf.drives.devices.paths)',
     expected: 'no change: drives are immutable',
     broken: (self, old) => {
       const places = drivePlaces(self);
@@ -313,7 +313,11 @@ export const poolTransitions: readonly Transition<PoolSpec>[] = [
     },
   },
   {
-    cel: 'has(self.erasure) == has(oldSelf.erasure) && (!has(self.erasure) || self.erasure == oldSelf.erasure)',
+    // Field by field, so that an unknown one can be removed.
+    cel:
+      'has(self.erasure) == has(oldSelf.erasure) && (!has(self.erasure) || (self.erasure.setSize == oldSelf.erasure.setSize && ' +
+      'self.erasure.parity == oldSelf.erasure.parity && has(self.erasure.writeQuorum) == has(oldSelf.erasure.writeQuorum) && ' +
+      '(!has(self.erasure.writeQuorum) || self.erasure.writeQuorum == oldSelf.erasure.writeQuorum)))',
     expected: 'no change: erasure is immutable',
     broken: (self, old) =>
       self.erasure?.setSize === old.erasure?.setSize &&

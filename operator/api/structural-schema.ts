@@ -1,4 +1,9 @@
-/** Converts a schema to a Kubernetes structural schema: drops custom keywords, and maps integer-or-string unions to int-or-string. */
+/**
+ * Converts a schema to a Kubernetes structural schema: drops custom keywords, and maps integer-or-string unions to int-or-string.
+ *
+ * Every object preserves unknown fields. The API server would otherwise drop a misspelled field, and after a rollback of the CRD also those
+ * of the later release (docs/internals/decisions/0080-unknown-fields.md).
+ */
 import { isObject } from '../../node/text/json.ts';
 
 export type Json = { [key: string]: unknown };
@@ -13,6 +18,7 @@ export function structural(schema: object): Json {
     else if (key !== 'additionalProperties') result[key] = value;
     else if (typeof value === 'object') result[key] = structural(value as object);
   }
+  if (source['properties'] !== undefined) result['x-kubernetes-preserve-unknown-fields'] = true;
   // The API server validates a default as written, so it must contain the defaults of nested fields.
   if (isObject(result['default'])) result['default'] = { ...innerDefaults(source), ...result['default'] };
   // A field with a default need not be written.

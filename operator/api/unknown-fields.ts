@@ -1,16 +1,14 @@
 /**
- * Unknown fields in the places where dropping one would widen a deletion or a permission, or lift a limit.
+ * The parts of a spec in which an unknown field refuses only that part. The rest still applies, because it may revoke access.
  *
- * The API server drops unknown fields, and many tools do not even warn. A rule whose `prefix` is misplaced would then match everything. So
- * the CRD preserves unknown fields in these places, and the operator refuses the part that has one. The rest of the spec still applies,
- * because it may revoke access.
+ * An unknown field anywhere else makes the whole spec invalid: the field that was meant has its default, which may delete or expose data.
  */
 import { describeProblem, type Problem, unknownKey } from '../../node/config/check.ts';
 import { isObject } from '../../node/text/json.ts';
 
 const PRESERVE = 'x-kubernetes-preserve-unknown-fields';
 
-/** The options of an object whose unknown fields reach the operator. */
+/** The options of such a part. */
 export const guarded = { additionalProperties: false, [PRESERVE]: true } as const;
 
 /**
@@ -38,19 +36,29 @@ type Split = { readonly known: unknown; readonly unknown: readonly Problem[] };
 
 /** `path` is that of the value, which need not be valid. */
 export function splitUnknown(schema: object, value: unknown, path: string): Split {
-  const { properties, items, [PRESERVE]: isGuarded = false } = schema as FieldSchema;
+  return split(schema, value, { path, outer: [] });
+}
+
+/**
+ * `outer`: the fields that the unguarded objects around the value omit. A key with such a name may be indented too far. It stays, and so
+ * makes the spec invalid.
+ */
+function split(schema: FieldSchema, value: unknown, { path, outer }: { readonly path: string; readonly outer: readonly string[] }): Split {
+  const { properties, items, [PRESERVE]: isGuarded = false } = schema;
   if (items !== undefined && Array.isArray(value)) {
-    const entries = value.map((entry, index) => splitUnknown(items, entry, `${path}[${index}]`));
+    const entries = value.map((entry, index) => split(items, entry, { path: `${path}[${index}]`, outer }));
     return { known: entries.map(({ known }) => known), unknown: entries.flatMap(({ unknown }) => unknown) };
   }
   if (!isObject(value)) return { known: value, unknown: [] };
   const schemaOf = (key: string): FieldSchema => schemaOfField(schema, key);
   // An object without declared fields, such as a policy, preserves all its fields because they are its content.
-  const strangers = isGuarded && properties !== undefined ? Object.keys(value).filter((key) => !Object.hasOwn(properties, key)) : [];
+  const isStranger = (key: string): boolean => properties !== undefined && !Object.hasOwn(properties, key) && !outer.includes(key);
+  const strangers = isGuarded ? Object.keys(value).filter(isStranger) : [];
+  const omitted = isGuarded ? [] : Object.keys(properties ?? {}).filter((key) => mayBeOmitted(schemaOf(key), value[key]));
   const nulls = Object.keys(value).filter((key) => value[key] === null && schemaOf(key).nullable === true);
   const fields = Object.entries(value)
     .filter(([key]) => !strangers.includes(key) && !nulls.includes(key))
-    .map(([key, field]) => ({ key, ...splitUnknown(schemaOf(key), field, `${path}.${key}`) }));
+    .map(([key, field]) => ({ key, ...split(schemaOf(key), field, { path: `${path}.${key}`, outer: [...outer, ...omitted] }) }));
   const own = [
     ...strangers.map((key) => unknownKey(key, { schema, path })),
     ...nulls.map((key) => ({ path: `${path}.${key}`, value: null, expected: 'a value, or no such field' })),
@@ -60,6 +68,9 @@ export function splitUnknown(schema: object, value: unknown, path: string): Spli
     unknown: [...own, ...fields.flatMap(({ unknown }) => unknown)],
   };
 }
+
+/** The API server fills in a default without a trace. */
+const mayBeOmitted = (schema: FieldSchema, value: unknown): boolean => value === undefined || schema.default !== undefined;
 
 /** The problems at or below `path`. */
 export function within(problems: readonly Problem[], path: string): readonly Problem[] {

@@ -1,4 +1,4 @@
-/** Unknown fields outside the guarded objects, on a real API server. */
+/** The misplaced restrictions that the CRDs themselves refuse, on a real API server. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { bucketMistakes, clusterMistakes, type MistakenField, userMistakes } from '../../operator/api/mistaken-fields.ts';
@@ -20,10 +20,10 @@ function fieldsWith({ at, name, type }: MistakenField): object {
 }
 
 for (const { kind, version, spec, mistakes } of RESOURCES) {
-  /** Helm 3 validates with `Warn`, and kubectl with `Strict`. */
-  const create = async (fields: object, validation: 'Warn' | 'Strict'): Promise<{ readonly status: number; readonly message: string }> => {
+  /** Helm 3 validates with `Warn`. */
+  const create = async (fields: object): Promise<{ readonly status: number; readonly message: string }> => {
     const { admin } = await sharedControlPlane();
-    const path = `/apis/openlake.dev/${version}/namespaces/default/${kind.toLowerCase()}s?dryRun=All&fieldValidation=${validation}`;
+    const path = `/apis/openlake.dev/${version}/namespaces/default/${kind.toLowerCase()}s?dryRun=All&fieldValidation=Warn`;
     const resource = { apiVersion: `openlake.dev/${version}`, kind, metadata: { name: 'lake' }, spec: { ...spec, ...fields } };
     const { status, body } = await admin.request('POST', path, { body: resource });
     return { status, message: body['message'] ?? '' };
@@ -31,15 +31,10 @@ for (const { kind, version, spec, mistakes } of RESOURCES) {
 
   test(`an ${kind} with a misplaced restriction is refused also for a tool that only warns`, async () => {
     for (const mistake of mistakes) {
-      const { status, message } = await create(fieldsWith(mistake), 'Warn');
+      const { status, message } = await create(fieldsWith(mistake));
       const path = ['spec', ...mistake.at, mistake.name].join('.').replace('.[]', '[0]');
       assert.equal(status, 422, path);
       for (const part of [`${path}: `, `expected ${mistake.expected}`]) assert.ok(message.includes(part), message);
     }
-  });
-
-  test(`another unknown field of an ${kind} is refused only under strict validation`, async () => {
-    assert.equal((await create({ owner: 'me' }, 'Warn')).status, 201);
-    assert.match((await create({ owner: 'me' }, 'Strict')).message, /unknown field "spec\.owner"/);
   });
 }

@@ -201,12 +201,11 @@ describe('odd orders', () => {
   test('a validation error names the field, its value and the expectation', async () => {
     const wrong: readonly (readonly [object, RegExp])[] = [
       [{ version: 'latest' }, /spec\.version: Invalid value: "latest".*should match/],
-      [{ colour: 'red' }, /OpenLakeCluster\.spec\): unknown field "colour"/],
       // For a CEL rule, Kubernetes 1.34 prints the field's type in place of the value, and this field has none. 1.36 prints the value.
       [{ io: { cores: 0 } }, /spec\.io\.cores: Invalid value: "": expected Auto or an integer from 1 to 256/],
       [{ io: { engine: 'uring' } }, /spec\.io\.engine: Unsupported value: "uring": supported values: "Auto", "Uring", "Poll"/],
       [{ adopt: 'lake' }, /spec\.adopt: Invalid value: "lake"/],
-      [{ credentials: { root: [{ secretRef: {} }] } }, /spec\.credentials\.root\[0\]\.secretRef\): missing required field "name"/],
+      [{ credentials: { root: [{ secretRef: {} }] } }, /spec\.credentials\.root\[0\]\.secretRef\.name: Required value/],
       [{ network: { s3Port: 99_999 } }, /spec\.network\.s3Port: Invalid value: 99999: .*less than or equal to 65535/],
       [{ pools: [] }, /spec\.pools: Invalid value: 0: .*at least 1 items/],
     ];

@@ -16,7 +16,7 @@ export const render = (...args: readonly string[]): Promise<string> =>
 export async function renderedFiles(): Promise<ReadonlyMap<string, string>> {
   const everyOption = ['--values', join(root, 'test/kube/chart-values.yaml'), '--set', 'crds.enabled=false'];
   const texts = new Map([
-    ['helm/manifests/operator.yaml', await render()],
+    ['helm/manifests/operator.yaml', await render('--set', 'deletionProtection=true')],
     ['test/fixtures/chart/every-option.yaml', await render(...everyOption)],
   ]);
   return new Map([...texts].map(([path, text]) => [path, text.replace(/ +$/gm, '')]));

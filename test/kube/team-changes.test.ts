@@ -32,7 +32,7 @@ type Tenant = { readonly kind: 'OpenLakeBucket' | 'OpenLakeUser'; readonly name:
 const data: Tenant = { kind: 'OpenLakeBucket', name: 'data' };
 const trainer: Tenant = { kind: 'OpenLakeUser', name: 'trainer' };
 
-/** Creates or patches as Helm 3 does, for which an unknown field is only a warning. Returns the message of Ready once it has the reason. */
+/** Creates or patches as Helm 3 does. No admission policy refuses an unknown field here. Returns the message of Ready once it has the reason. */
 async function apply({ kind, name, namespace = red }: Tenant, fields: object, reason: string): Promise<string> {
   const { admin } = cluster.plane;
   const collection = `/apis/openlake.dev/v1alpha2/namespaces/${namespace}/${kind.toLowerCase()}s`;
@@ -210,9 +210,22 @@ describe('changes to a cluster with a team', () => {
     await apply(trainer, { buckets: [READ_WRITE] }, 'InForce');
   });
 
-  test('an unknown field that widens nothing is still dropped', async () => {
-    const cors = [{ allowedOrigins: ['*'], allowedMethods: ['GET'], comment: 'for notebooks' }];
+  test('a bucket with an unknown field is not applied', async () => {
+    const cors = [{ allowedOrigins: ['*'], allowedMethods: ['GET'] }];
+    const message = await apply(data, { cors: [{ ...cors[0], maxAgeSecond: 60 }] }, 'ResourceInvalid');
+    assert.match(message, /spec\.cors\[0\]\.maxAgeSecond is an unknown key: expected maxAgeSeconds/);
     await apply(data, { cors }, 'InForce');
+  });
+
+  test('a misspelled allowedNamespaces locks no team out', async () => {
+    await patchCluster({ allowedNamespaces: null, allowedNamespace: allowedNamespaces });
+    const status = await cluster.waitFor('the refusal', (seen) => condition(seen, 'Stalled').reason === 'UnknownField');
+    assert.match(condition(status, 'Stalled').message, /spec\.allowedNamespace is an unknown key: expected allowedNamespaces/);
+    await apply(trainer, { keys: { gracePeriodSeconds: 2 } }, 'InForce');
+    assert.equal(await mayList(), true);
+
+    await patchCluster({ allowedNamespaces, allowedNamespace: null });
+    await cluster.waitFor('a valid spec', (seen) => condition(seen, 'SpecValid').status === 'True');
   });
 
   test('a misspelled selector admits no further namespace, and the cluster goes on serving its team', async () => {

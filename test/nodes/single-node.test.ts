@@ -28,7 +28,7 @@ test('one node serves, goes with its namespace, and comes back with its data', a
   const [wait = '', ...object] = page.slice(apply + 1, proof + 1);
   assert.match(await run(...page.slice(0, build), ...operator, EXAMPLE, wait, ...object), /^same$/m);
 
-  await run('kubectl delete namespace openlake --timeout=240s');
+  await run('kubectl label namespace openlake openlake.dev/protected-', 'kubectl delete namespace openlake --timeout=240s');
   await run(...operator, EXAMPLE);
   let reported = '';
   const isReported = async (): Promise<boolean> => {

@@ -25,6 +25,21 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- end -}}
 
+{{/* The annotations with which Helm, Argo CD and Flux leave an object in place when it is no longer declared. */}}
+{{- define "operator.kept" -}}
+helm.sh/resource-policy: keep
+argocd.argoproj.io/sync-options: Prune=false,Delete=false
+kustomize.toolkit.fluxcd.io/prune: disabled
+{{- end -}}
+
+{{/* The labels of an object that deletion-policy.yaml protects. */}}
+{{- define "operator.protectedLabels" -}}
+{{ include "operator.labels" . }}
+{{- if .Values.deletionProtection }}
+openlake.dev/protected: "true"
+{{- end }}
+{{- end -}}
+
 {{- define "operator.serviceAccount" -}}
 {{- if .Values.serviceAccount.create -}}
 {{ default (include "operator.fullname" .) .Values.serviceAccount.name }}

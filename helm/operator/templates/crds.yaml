@@ -8,10 +8,10 @@ kind: CustomResourceDefinition
 metadata:
   name: {{ ($text | fromYaml).metadata.name }}
   labels:
-    {{- include "operator.labels" $ | nindent 4 }}
+    {{- include "operator.protectedLabels" $ | nindent 4 }}
   {{- if $.Values.crds.keep }}
   annotations:
-    helm.sh/resource-policy: keep
+    {{- include "operator.kept" $ | nindent 4 }}
   {{- end }}
 {{ regexFind "(?s)\nspec:\n.*" $text | trim }}
 {{- end }}

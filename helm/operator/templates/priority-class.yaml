@@ -4,9 +4,9 @@ kind: PriorityClass
 metadata:
   name: {{ include "operator.storagePriorityClass" . }}
   labels:
-    {{- include "operator.labels" . | nindent 4 }}
+    {{- include "operator.protectedLabels" . | nindent 4 }}
   annotations:
-    helm.sh/resource-policy: keep
+    {{- include "operator.kept" . | nindent 4 }}
 value: {{ int .Values.storagePriorityClass.value }}
 description: OpenLake storage pods, which jobs depend on and must not preempt.
 {{- end }}

@@ -74,7 +74,11 @@ test('a tenant namespace gets only the permissions for buckets and users, unless
 });
 
 test('the CRD is kept and carries the release; both can be switched off', async () => {
-  assert.deepEqual(crd(await render())?.['metadata'].annotations, { 'helm.sh/resource-policy': 'keep' });
+  assert.deepEqual(crd(await render())?.['metadata'].annotations, {
+    'helm.sh/resource-policy': 'keep',
+    'argocd.argoproj.io/sync-options': 'Prune=false,Delete=false',
+    'kustomize.toolkit.fluxcd.io/prune': 'disabled',
+  });
   assert.equal(crd(await render('--set', 'crds.keep=false'))?.['metadata'].annotations, undefined);
   assert.equal(crd(await render('--set', 'crds.enabled=false')), undefined);
 });

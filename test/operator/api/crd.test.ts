@@ -48,6 +48,15 @@ test('the schema is structural', () => {
   }
 });
 
+test('every object of a spec or status preserves unknown fields', () => {
+  for (const text of crdFiles().values()) {
+    const objects = [...schemas(schemaOf(parse(text) as Json))].filter(
+      ({ path, schema }) => /^\.(spec|status)/.test(path) && schema['properties'],
+    );
+    for (const { path, schema } of objects) assert.equal(schema['x-kubernetes-preserve-unknown-fields'], true, path);
+  }
+});
+
 test('every list, map and string is bounded, since the cost of rules is estimated from the bounds', () => {
   for (const { path, schema } of schemas(schemaOf(buildCrd()))) {
     if (['', '.apiVersion', '.kind', '.metadata'].includes(path)) continue;

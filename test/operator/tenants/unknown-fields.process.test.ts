@@ -47,6 +47,25 @@ describe('unknown fields', () => {
     }
   });
 
+  test('a misspelled or displaced setting of a bucket removes nothing, and its users gain no access meanwhile', async () => {
+    const [place, reader] = [bucket('team', 'held'), user('team', 'reader')];
+    const Resource = 'arn:aws:s3:::held/secret/*';
+    const policy = { Version: '2012-10-17', Statement: [{ Effect: 'Deny', Principal: '*', Action: 's3:GetObject', Resource }] };
+    await tenants.apply(place, { policy });
+    const stored = await readSetting(tenants.storage, place.name, 'policy');
+    for (const mistake of [{ polcy: policy }, { quota: { policy } }]) {
+      assert.match(messageOf(await tenants.apply(place, mistake, 'ResourceInvalid')), /is an unknown key: expected (spec\.)?policy/);
+      await tenants.apply(reader, { buckets: [{ name: 'held', access: 'ReadOnly' }] }, 'BucketsMissing');
+      assert.equal(await readSetting(tenants.storage, place.name, 'policy'), stored);
+    }
+  });
+
+  test('a user with a misspelled field is not created', async () => {
+    const status = await tenants.apply(user('team', 'typo'), { rateLimt: { requestsPerSecond: 50 } }, 'ResourceInvalid');
+    assert.match(messageOf(status), /spec\.rateLimt is an unknown key: expected rateLimit/);
+    await assert.rejects(tenants.storage.iam('GetUser', { UserName: 'team.typo' }), { code: 'NoSuchEntity' });
+  });
+
   test('a link is not made', async () => {
     for (const mistake of [{ path: 'mine/' }, { remoteExpirations: [{ days: 7, filter: { prefix: 'tmp/' } }] }]) {
       const remote = { name: 'origin', bucket: 'corp', mode: 'WriteBack', ...mistake };

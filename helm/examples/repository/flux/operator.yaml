@@ -24,6 +24,5 @@ spec:
   chartRef:
     kind: OCIRepository
     name: openlake-operator
-  # No remediation of upgrades: a rollback would put older CRDs back, which erases newer fields from all resources.
   install:
     remediation: { retries: 3 }

@@ -73,6 +73,7 @@ spec:
                       minLength: 1
                       maxLength: 63
                       description: Namespace of the cluster, if different. The cluster's `allowedNamespaces` must permit this namespace.
+                  x-kubernetes-preserve-unknown-fields: true
                   required:
                     - name
                 buckets:
@@ -154,10 +155,11 @@ spec:
                   type: string
                   maxLength: 1024
                   description: Not supported. Use a policy that names the prefix.
+              x-kubernetes-preserve-unknown-fields: true
               required:
                 - clusterRef
               x-kubernetes-validations:
-                - rule: self.clusterRef == oldSelf.clusterRef
+                - rule: self.clusterRef.name == oldSelf.clusterRef.name && has(self.clusterRef.__namespace__) == has(oldSelf.clusterRef.__namespace__) && (!has(self.clusterRef.__namespace__) || self.clusterRef.__namespace__ == oldSelf.clusterRef.__namespace__)
                   message: "expected no change: clusterRef is immutable"
                 - rule: "!has(self.policy)"
                   message: expected spec.policies instead of this field
@@ -196,6 +198,7 @@ spec:
                         type: string
                         maxLength: 40
                         format: date-time
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - type
                       - status
@@ -237,6 +240,7 @@ spec:
                       statement:
                         type: string
                         description: The statement, as JSON.
+                    x-kubernetes-preserve-unknown-fields: true
                     required:
                       - policy
                       - statement
@@ -252,9 +256,11 @@ spec:
                       maxLength: 40
                       format: date-time
                   description: The previous access key, and when it is revoked.
+                  x-kubernetes-preserve-unknown-fields: true
                   required:
                     - accessKeyId
                     - until
+              x-kubernetes-preserve-unknown-fields: true
               default:
                 observedGeneration: -1
           x-kubernetes-validations:
