@@ -27,6 +27,8 @@ export type ParseResult =
       readonly hostWarnings?: readonly string[];
       /** Also only for the short form. */
       readonly wishes?: HostWishes;
+      /** Also only for the short form: what it must still choose to form a new cluster (host/choices.ts). */
+      readonly unchosen?: readonly Problem[];
       /** Present if the operator wrote later keys (later-keys.ts). */
       readonly later?: LaterKeys & { /** Of the configuration without them. */ readonly ownHash: string };
     }
@@ -64,7 +66,7 @@ export function parseNodeConfig(text: string, record?: HostRecord): ParseResult 
   const changed = record === undefined ? [] : changedSettings(result.config, record);
   return changed.length > 0
     ? { kind: 'invalid', problems: changed }
-    : { ...result, hostWarnings: expanded.warnings, wishes: expanded.wishes };
+    : { ...result, hostWarnings: expanded.warnings, wishes: expanded.wishes, unchosen: expanded.unchosen };
 }
 
 /** Invalid later keys never invalidate the rest of the configuration. */

@@ -10,12 +10,13 @@ import { totalmem } from 'node:os';
 import path from 'node:path';
 import { isObject } from '../../text/json.ts';
 import { readWholeNumber } from '../../text/number.ts';
-import { check, joinEndpoint, type Problem, splitEndpoint, Unshown } from '../check.ts';
+import { check, describeProblem, joinEndpoint, type Problem, splitEndpoint, Unshown } from '../check.ts';
 import { MINIMUM_MEMORY_BYTES } from '../defaults.ts';
 import { layoutKeysOf } from '../layout-record.ts';
 import { defaultMemoryBytes, driveBytesOf } from '../memory.ts';
 import { LOCAL_RDMA_CLIENTS } from '../rdma-clients.ts';
 import type { NodeConfig } from '../schema.ts';
+import { DERIVED, DISABLED, openChoices } from './choices.ts';
 import { changedPools, firstLayout, type HostWishes, membersOf, wishesOf } from './pools.ts';
 import type { HostRecord } from './record.ts';
 import { adminPort, checkHostRules } from './rules.ts';
@@ -25,7 +26,13 @@ import { deriveSecrets } from './secrets.ts';
 type Table = Readonly<Record<string, unknown>>;
 
 export type ExpandedFile =
-  | { readonly kind: 'ok'; readonly document: Table; readonly warnings: readonly string[]; readonly wishes: HostWishes }
+  | {
+      readonly kind: 'ok';
+      readonly document: Table;
+      readonly warnings: readonly string[];
+      readonly wishes: HostWishes;
+      readonly unchosen: readonly Problem[];
+    }
   | { readonly kind: 'invalid'; readonly problems: readonly Problem[] };
 
 /** Any of these top-level keys identifies the short form; the full form has only tables there. */
@@ -65,6 +72,8 @@ export function expandHostFile(document: Table, record?: HostRecord): ExpandedFi
   problems.push(...checkHostRules(file));
   if (problems.length > 0) return { kind: 'invalid', problems };
   const wishes = wishesOf(file, hostsOf(file));
+  const unchosen = openChoices(file, document);
+  if (record?.explicit === true) problems.push(...unchosen);
   if (record?.layout !== undefined) problems.push(...changedPools(record.layout, wishes));
   if (problems.length > 0) return { kind: 'invalid', problems };
   for (const name of new Set(record?.layout?.sets.map(({ pool }) => pool))) {
@@ -77,7 +86,9 @@ export function expandHostFile(document: Table, record?: HostRecord): ExpandedFi
       `data_dirs has the single folder ${JSON.stringify(folder)}: for several disks, write a list such as ["/data/disk0", "/data/disk1"]`,
     );
   }
-  return { kind: 'ok', document: longForm(file, wishes, record), warnings, wishes };
+  const consequence = record === undefined ? 'a new cluster does not start like this' : 'this cluster is not protected';
+  warnings.push(...unchosen.map((problem) => `${consequence}: ${describeProblem(problem)}`));
+  return { kind: 'ok', document: longForm(file, wishes, record), warnings, wishes, unchosen };
 }
 
 /** Translates a problem of the full form to the key names of the short form. */
@@ -112,6 +123,7 @@ function normalize(document: Table): { readonly given: Table; readonly warnings:
     given[key] = given[alias];
     delete given[alias];
   }
+  for (const key of ['s3_tls', 'rpc_tls']) if (given[key] === DISABLED) delete given[key];
   if (typeof given['data_dirs'] === 'string') given['data_dirs'] = [given['data_dirs']];
   const self = process.env['OPENLAKE_SELF_ID'];
   if (self !== undefined) given['self_id'] = readWholeNumber(self) ?? self;
@@ -209,10 +221,14 @@ function clusterId(file: HostFile): string {
   return createHash('sha256').update(JSON.stringify(identity)).digest('hex').slice(0, 32);
 }
 
-/** Derived from the first two credentials, so that they can be rotated without downtime. */
+/** Those that the file omits are derived from the first two credentials, so that these can be rotated without downtime. */
 function secretsOf({ credentials, secrets }: HostFile): Table {
   const derived = credentials.slice(0, 2).map(deriveSecrets);
-  return { peer_secrets: derived.map(({ peerSecret }) => peerSecret), admin_token: derived[0]?.adminToken, ...secrets };
+  const { peer_secrets: given = derived.map(({ peerSecret }) => peerSecret), admin_token = derived[0]?.adminToken } = secrets ?? {};
+  const peer_secrets = Array.isArray(given)
+    ? given.map((secret: unknown) => (secret === DERIVED ? derived[0]?.peerSecret : secret))
+    : given;
+  return { peer_secrets, admin_token };
 }
 
 function ioOf({ io, memory_pool: pool, data_dirs: drives, capacity_bytes: capacity }: HostFile): unknown {

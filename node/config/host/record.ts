@@ -38,6 +38,8 @@ export const HostRecordSchema = Type.Object({
   served: Type.Boolean({ default: false }),
   /** Whether a file without `network.rdma_client_networks` serves only local RDMA clients. Absent: it serves any. */
   restrictsRdmaClients: Type.Optional(Type.Boolean()),
+  /** It was formed with explicit choices of TLS and secrets (choices.ts), so no file may omit them. */
+  explicit: Type.Optional(Type.Boolean()),
   /** What can never change (fixedSettings). */
   settings: Type.Unsafe<Readonly<Record<string, string>>>({ type: 'object', additionalProperties: { type: 'string' } }),
   /** The current layout, unless it is still the first. It then replaces all of `settings` but the region. */

@@ -3,8 +3,8 @@
  *
  *     self_id  data_dirs  s3_addr  rpc_addr  set_drive_count  default_parity_count  region      [[credentials]]  [[nodes]]  [[pools]]
  *
- * Layout, cluster id, peer secrets and the remaining ports are derived from these (file.ts). Tables of the full form that do not affect
- * them may be added. Files of the original OpenLake project are accepted unchanged: the schema lists the keys that have no effect here, so
+ * Layout, cluster id and the remaining ports are derived from these (file.ts). Tables of the full form that do not affect them may be
+ * added, and a new cluster needs some (choices.ts). The keys of the original OpenLake project are accepted: the schema lists the keys that have no effect here, so
  * that a warning can name them.
  */
 import { Type } from 'typebox';
@@ -70,12 +70,13 @@ const KeyPlace = Type.String({
   expected: 'the path of a file, with a leading "/" or a file extension',
   sensitive: true,
 });
-const RpcTls = Type.Object({ cert_path: Place, key_path: KeyPlace, client_ca: Type.Optional(Place) }, closed);
+const tlsTable = { ...closed, expected: 'a table with cert_path and key_path, or "disabled"' } as const;
+const RpcTls = Type.Object({ cert_path: Place, key_path: KeyPlace, client_ca: Type.Optional(Place) }, tlsTable);
 
 /** `client_ca` is known, but clients prove themselves by signatures. */
 const S3Tls = Type.Object(
   { cert_path: Place, key_path: KeyPlace, client_ca: Type.Optional(Place), mode: Type.Optional(Type.Enum(['require', 'accept'])) },
-  closed,
+  tlsTable,
 );
 
 export const HostFileSchema = Type.Object(
@@ -106,6 +107,7 @@ export const HostFileSchema = Type.Object(
     adopt_blank: Type.Optional(Type.Boolean()),
     mode: Type.Optional(Type.Enum(['storage'], { expected: '"storage": there is no mode "kv" here, keys and values are objects' })),
     transport: Type.Optional(Type.Enum(['h2'], { expected: '"h2" or no such key: nodes choose between TCP and RDMA automatically' })),
+    /** Or "disabled", which choices.ts reads before this schema applies. So can `s3_tls` be. */
     rpc_tls: Type.Optional(RpcTls),
     s3_tls: Type.Optional(S3Tls),
     memory_pool: Type.Optional(Type.Object({ size_bytes: Type.Optional(Type.Integer({ minimum: 0, unit: 'bytes' })) })),

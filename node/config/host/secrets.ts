@@ -1,8 +1,8 @@
 /**
- * Derives the peer secrets and admin token of a cluster without an operator from the S3 credentials that all its files share.
+ * Derives peer secrets and an admin token from the S3 credentials, for a cluster without an operator whose files have no `[secrets]`.
  *
- * So a file needs no further secret, but anyone with one of its secret keys can impersonate a node, and read, change or destroy everything.
- * The same key allows that over S3 too, but only within S3's rules. If that is unacceptable, set `[secrets]` in all files.
+ * Anyone with such a secret key can impersonate a node, which bypasses Object Lock. So a new cluster can do this only on loopback
+ * (choices.ts).
  *
  * scrypt is used because a prefix of an HMAC under the peer secret crosses the network in plaintext, and users choose short secret keys.
  * One derivation takes about 50 ms; a running node does one for each new credential.

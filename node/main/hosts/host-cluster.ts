@@ -5,16 +5,19 @@
  *     recorded as forming        the first start continues; blank disks are new
  *     no record                  if another host has a record, or the disks belong to a cluster: as above, and recorded now
  *                                otherwise a new cluster, once every host reports no record, no problem and the same settings
+ *                                (a file that leaves TLS or its secrets open has a problem)
  *     in an added pool           it waits until a layout has its pool; then its blank disks are new
  *
  * `whole` means that all disks of all hosts have served at the same time. Until then a blank disk is new, unless its own
  * host has recorded that all of its disks served.
  */
 import type { HostView } from '../../admin/schemas.ts';
+import { describeProblem } from '../../config/check.ts';
 import { type HostWishes, membersOf } from '../../config/host/pools.ts';
 import { type HostRecord, readHostRecord, withLayout, writeHostRecord } from '../../config/host/record.ts';
 import { fixedSettings, hostSettings } from '../../config/host/settings.ts';
 import { layoutOf } from '../../config/layout-record.ts';
+import { parseNodeConfig } from '../../config/load.ts';
 import type { DriveConfig, NodeConfig } from '../../config/schema.ts';
 import { every, within } from '../../engine/clock.ts';
 import { surveyDrives } from '../../engine/drive-survey.ts';
@@ -117,7 +120,9 @@ export class HostCluster {
   async #isClear(node: HostedNode, disks: readonly Disk[], follower: LayoutFollower): Promise<boolean> {
     if (this.#hasServed()) return true;
     const held = new Set(disks.flatMap((disk) => (disk.kind === 'ours' ? [disk.cluster] : [])));
-    this.#problem = this.#record === undefined && held.size === 0 ? newClusterProblem(node.config(), disks) : '';
+    const isBlank = this.#record === undefined && held.size === 0;
+    const diskProblem = isBlank ? newClusterProblem(node.config(), disks) : '';
+    this.#problem = [diskProblem, ...(isBlank ? describeOpenChoices(node) : [])].filter((problem) => problem !== '').join('; ');
     const answers = await askHosts(node.config(), node.file().wishes);
     const config = node.config();
     const formed = newestRecord(answers);
@@ -127,7 +132,10 @@ export class HostCluster {
       this.#report([waits]);
       return false;
     }
-    if (formed !== undefined) return this.#adopt(config, formed, follower);
+    if (formed !== undefined) {
+      this.#problem = diskProblem;
+      return this.#adopt(config, formed, follower);
+    }
     if (this.#record !== undefined) return true;
     const settings = fixedSettings(hostSettings(config));
     const [cluster] = held;
@@ -147,7 +155,7 @@ export class HostCluster {
     ];
     this.#report(problems);
     if (problems.some((problem) => problem !== '')) return false;
-    this.#save({ cluster: config.cluster.id, whole: false, served: false, restrictsRdmaClients: true, settings });
+    this.#save({ cluster: config.cluster.id, whole: false, served: false, explicit: true, restrictsRdmaClients: true, settings });
     this.#log.info('forming a new cluster', { hosts: config.nodes.length, cluster: config.cluster.id });
     return true;
   }
@@ -191,6 +199,12 @@ export class HostCluster {
 /** Whether the node is in a pool that has joined and holds no objects yet. */
 function isAdded(layout: Layout, node: number): boolean {
   return membersOf(newSets(layout)).has(node);
+}
+
+/** What the file must still choose to form a new cluster. */
+function describeOpenChoices({ file }: HostedNode): string[] {
+  const parsed = parseNodeConfig(file().text);
+  return (parsed.kind === 'ok' ? (parsed.unchosen ?? []) : parsed.problems).map(describeProblem);
 }
 
 /** Why these disks cannot be part of a new cluster; empty if they can. */

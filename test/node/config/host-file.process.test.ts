@@ -16,6 +16,9 @@ import { CertificateAuthority, placeCertificate } from '../../certificates.ts';
 import { scratchFolder } from '../scratch-folder.ts';
 import { type HostText, hostText } from './host-text.ts';
 
+/** No warning is about an open choice. */
+const ON_LOOPBACK: HostText = { address: (id) => `127.0.0.${id + 1}:9100` };
+
 const folder = scratchFolder('openlake-host-file-');
 
 function configOf(text: string, record?: HostRecord): NodeConfig {
@@ -94,6 +97,7 @@ test('a host can have the RDMA settings of the full form', () => {
 test('what has no meaning here is named and ignored; what would break a promise is refused', () => {
   const ignored = parseNodeConfig(
     hostText({
+      ...ON_LOOPBACK,
       top: { mode: '"storage"', transport: '"h2"', s3_port: '9000' },
       tables: '[memory_pool]\nenabled = true\nsize_bytes = 1073741824\n[kv_slab]\ncapacity_gb = 4\n[rdma]\nbackend = "dct"\npeers = []\n',
     }),
@@ -141,7 +145,9 @@ test('TLS between nodes is kept, or refused', () => {
 });
 
 test('TLS with clients is kept', () => {
-  const parsed = parseNodeConfig(hostText({ tables: '[s3_tls]\ncert_path = "/s3.crt"\nkey_path = "/s3.key"\nclient_ca = "/ca.crt"\n' }));
+  const parsed = parseNodeConfig(
+    hostText({ ...ON_LOOPBACK, tables: '[s3_tls]\ncert_path = "/s3.crt"\nkey_path = "/s3.key"\nclient_ca = "/ca.crt"\n' }),
+  );
   assert.ok(parsed.kind === 'ok');
   assert.deepEqual(parsed.config.s3_tls, { mode: 'require', certificate_file: '/s3.crt', key_file: '/s3.key' });
   assert.deepEqual(parsed.hostWarnings, ['s3_tls.client_ca is ignored: clients authenticate with request signatures']);

@@ -17,6 +17,7 @@ test('the table of keys is whole', () => {
 
 test('the sample file is a good one', () => {
   const [, sample = ''] = /```toml\n([^]*?)```/.exec(page) ?? [];
-  const result = parseNodeConfig(sample);
+  const result = parseNodeConfig(sample.replaceAll('RANDOM', 'ab'.repeat(32)));
+  assert.equal(parseNodeConfig(sample).kind, 'invalid', 'with its placeholders');
   assert.deepEqual(result.kind === 'ok' ? result.hostWarnings : result.problems, []);
 });
