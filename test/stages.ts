@@ -196,8 +196,8 @@ function systemTests(): readonly Defined[] {
     /^test\/nodes\/(?!(start-page|single-node|spare-node|surge-upgrade|added-pool|previous-release)\.).*\.test\.ts$/,
   );
   const images = /^test\/kube\/(images|operator-image)\./;
-  const certManager = /^test\/kube\/tls\/(peer-tls|s3-tls-default)\./;
-  const kube = /^test\/kube\/(?!(images|operator-image|tls\/peer-tls|tls\/s3-tls-default|chart\/chart-install)\.)/;
+  const certManager = /^test\/kube\/tls\/(peer-tls|s3-cert-manager)\./;
+  const kube = /^test\/kube\/(?!(images|operator-image|tls\/peer-tls|tls\/s3-cert-manager|chart\/chart-install)\.)/;
   const virtualMachines = /^test\/drive\/(debian-11|numa-machine|power-cut)\./;
   const upgrade = withReleaseBuild('upgrade', 'python', 'libfabric', 'previous release');
   const verbs = withReleaseBuild(

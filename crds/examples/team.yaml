@@ -1,6 +1,8 @@
 # A bucket, and a user for a team's jobs. The Secret `trainer` receives the environment variables that the AWS CLI and SDKs read:
 #
 #     envFrom: [{ secretRef: { name: trainer } }]
+#
+# A pod must also trust the Secret's `ca.crt`, as the Job of helm/examples/trial-team.yaml does.
 apiVersion: openlake.dev/v1alpha2
 kind: OpenLakeBucket
 metadata:

@@ -1412,11 +1412,12 @@ spec:
                         mode:
                           type: string
                           enum:
+                            - Auto
                             - Disabled
                             - Accept
                             - Require
-                          default: Disabled
-                          description: "mTLS between nodes. `Disabled`: links are authenticated but not encrypted. `Accept`: encrypted if both ends support it. `Require`: always encrypted. The operator applies a change in steps, without restarts."
+                          default: Auto
+                          description: "mTLS between nodes. `Disabled`: links are authenticated but not encrypted. `Accept`: encrypted if both ends support it. `Require`: always encrypted. `Auto`: `Require` if `status.tlsDefault` says so, as for every new cluster; otherwise `Disabled`. The operator applies a change in steps, without restarts."
                         secretRef:
                           type: object
                           properties:
@@ -1424,7 +1425,7 @@ spec:
                               type: string
                               minLength: 1
                               maxLength: 253
-                          description: Secret with `tls.crt`, `tls.key` and `ca.crt` (cert-manager's format). All nodes present it.
+                          description: Secret with `tls.crt`, `tls.key` and `ca.crt` (cert-manager's format). All nodes present it. If unset, the operator issues a certificate, in the Secret NAME-nodes-tls.
                           x-kubernetes-preserve-unknown-fields: true
                           required:
                             - name
@@ -1453,11 +1454,11 @@ spec:
                           type: boolean
                           description: Not supported. Use spec.tls.peer.mode.
                       default:
-                        mode: Disabled
+                        mode: Auto
                       x-kubernetes-preserve-unknown-fields: true
                       x-kubernetes-validations:
-                        - rule: self.mode == 'Disabled' || has(self.secretRef)
-                          message: expected secretRef with the name of the certificate's Secret if mode is Accept or Require
+                        - rule: self.mode == 'Disabled' || has(self.secretRef) || !(has(self.caSecretRef) || has(self.name))
+                          message: expected secretRef with the name of the certificate's Secret if caSecretRef or name is set
                         - rule: "!has(self.enabled)"
                           message: expected spec.tls.peer.mode instead of this field
                           fieldPath: .enabled
@@ -1472,7 +1473,7 @@ spec:
                             - Accept
                             - Require
                           default: Auto
-                          description: "TLS for S3 clients. `Accept`: HTTPS and HTTP on the same port. `Require`: HTTP is rejected, except for probes. `Auto`: `Accept` if `secretRef` or `issuerRef` is set, or if cert-manager was installed when the cluster was created; otherwise `Disabled`. Changes are applied without restarts."
+                          description: "TLS for S3 clients. `Accept`: HTTPS and HTTP on the same port. `Require`: HTTP is rejected, except for probes. `Auto`: `Require` if `status.tlsDefault` says so, as for every new cluster; otherwise `Accept` if `secretRef`, `issuerRef` or `status.s3Certificate` is set, and else `Disabled`. Changes are applied without restarts."
                         endpointScheme:
                           type: string
                           enum:
@@ -1486,7 +1487,7 @@ spec:
                               type: string
                               minLength: 1
                               maxLength: 253
-                          description: TLS Secret with `tls.crt` and `tls.key`. The certificate must cover the names that clients connect to. If unset, the operator requests a certificate from cert-manager, in the Secret NAME-s3-tls.
+                          description: TLS Secret with `tls.crt` and `tls.key`. The certificate must cover the names that clients connect to. If unset, the operator or `issuerRef` issues a certificate, in the Secret NAME-s3-tls.
                           x-kubernetes-preserve-unknown-fields: true
                           required:
                             - name
@@ -1532,7 +1533,7 @@ spec:
                       description: Not supported. Use spec.tls.s3.mode or spec.tls.peer.mode.
                   default:
                     peer:
-                      mode: Disabled
+                      mode: Auto
                     s3:
                       mode: Auto
                   x-kubernetes-preserve-unknown-fields: true
@@ -3374,6 +3375,10 @@ spec:
                       - resource
                   maxItems: 256
                   description: RDMA device plugin resources of each pool, selected together with its members.
+                rdmaClients:
+                  type: string
+                  maxLength: 512
+                  description: Set while TLS keeps jobs off RDMA. Names the fields that allow it.
                 rdmaReturns:
                   type: array
                   items:
@@ -3427,11 +3432,16 @@ spec:
                       - notAfter
                   maxItems: 4
                   description: Certificates that the nodes present, by Secret name, with their expiry.
+                tlsDefault:
+                  type: string
+                  enum:
+                    - Require
+                  description: What the mode `Auto` of `spec.tls` means. Unset for a cluster that was created before TLS was required by default.
                 s3Certificate:
                   type: string
                   enum:
                     - CertManager
-                  description: Issuer of the S3 certificate if `spec.tls.s3` specifies none. Decided once, when the cluster is created.
+                  description: Set if a cluster without `tlsDefault` accepts TLS by default, with a certificate from cert-manager.
                 masterKeys:
                   type: array
                   items:

@@ -45,6 +45,12 @@ export const CLUSTER_ID_LABEL = `${GROUP}/cluster-id`;
 /** On Secrets with a master key of encryption at rest: the id of the cluster whose objects need it. */
 export const MASTER_KEY_LABEL = `${GROUP}/master-key-of`;
 
+/** On the identity Secret and those with a master key: a copy of `status.tlsDefault` (plan/issuer/tls-default.ts). */
+export const TLS_DEFAULT_LABEL: string = `${GROUP}/tls-default`;
+
+/** On the Secret of the S3 CA, set by an administrator to `true`: clients trust this CA, so nodes may switch to it. */
+export const CA_TRUSTED_LABEL: string = `${GROUP}/trusted`;
+
 /** On a former Node, set by an administrator to `MEMBER-INCARNATION`: its drives are blank, so it may be selected again. */
 export const DRIVES_WIPED_LABEL = `${GROUP}/drives-wiped`;
 

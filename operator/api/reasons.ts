@@ -123,7 +123,7 @@ const table = {
   CertificateRequested: {
     place: 'CertificatesValid',
     endedBy: 'waiting',
-    impact: 'S3 has no TLS until it is issued; a new cluster that specifies TLS waits',
+    impact: 'nodes keep their last certificate, or run without TLS; a new cluster waits',
   },
   CertificateInvalid: { place: 'CertificatesValid', impact: 'nodes keep their last certificate, or run without TLS; a new cluster waits' },
   CertificateExpired: { place: 'CertificatesValid', impact: 'open connections continue; new ones from S3 clients or restarted nodes fail' },

@@ -242,10 +242,12 @@ export const s3TlsRules: readonly Rule<S3TlsSpec>[] = [
 
 export const peerTlsRules: readonly Rule<PeerTlsSpec>[] = [
   {
-    cel: "self.mode == 'Disabled' || has(self.secretRef)",
-    expected: "secretRef with the name of the certificate's Secret if mode is Accept or Require",
-    broken: ({ mode, secretRef }) =>
-      mode === 'Disabled' || secretRef !== undefined ? undefined : { field: 'secretRef', value: undefined },
+    cel: "self.mode == 'Disabled' || has(self.secretRef) || !(has(self.caSecretRef) || has(self.name))",
+    expected: "secretRef with the name of the certificate's Secret if caSecretRef or name is set",
+    broken: ({ mode, secretRef, caSecretRef, name }) =>
+      mode === 'Disabled' || secretRef !== undefined || (caSecretRef ?? name) === undefined
+        ? undefined
+        : { field: 'secretRef', value: undefined },
   },
 ];
 

@@ -233,6 +233,9 @@ export const StatusSchema = Type.Object(
         description: 'RDMA device plugin resources of each pool, selected together with its members.',
       }),
     ),
+    rdmaClients: Type.Optional(
+      Type.String({ maxLength: 512, description: 'Set while TLS keeps jobs off RDMA. Names the fields that allow it.' }),
+    ),
     rdmaReturns: Type.Optional(
       Type.Array(RdmaReturn, { maxItems: 256, description: 'Restarts for RDMA devices that appeared after a pod had started, by node.' }),
     ),
@@ -242,9 +245,14 @@ export const StatusSchema = Type.Object(
         description: 'Certificates that the nodes present, by Secret name, with their expiry.',
       }),
     ),
+    tlsDefault: Type.Optional(
+      Type.Enum(['Require'], {
+        description: 'What the mode `Auto` of `spec.tls` means. Unset for a cluster that was created before TLS was required by default.',
+      }),
+    ),
     s3Certificate: Type.Optional(
       Type.Enum(['CertManager'], {
-        description: 'Issuer of the S3 certificate if `spec.tls.s3` specifies none. Decided once, when the cluster is created.',
+        description: 'Set if a cluster without `tlsDefault` accepts TLS by default, with a certificate from cert-manager.',
       }),
     ),
     masterKeys: Type.Optional(

@@ -7,16 +7,22 @@ const SecretName = Type.String({ minLength: 1, maxLength: 253, expected: 'the na
 
 const PeerTlsSettings = Type.Object(
   {
-    mode: Type.Enum(['Disabled', 'Accept', 'Require'], {
-      default: 'Disabled',
+    mode: Type.Enum(['Auto', 'Disabled', 'Accept', 'Require'], {
+      default: 'Auto',
       description:
         'mTLS between nodes. `Disabled`: links are authenticated but not encrypted. `Accept`: encrypted if both ends support it. ' +
-        '`Require`: always encrypted. The operator applies a change in steps, without restarts.',
+        '`Require`: always encrypted. `Auto`: `Require` if `status.tlsDefault` says so, as for every new cluster; otherwise ' +
+        '`Disabled`. The operator applies a change in steps, without restarts.',
     }),
     secretRef: Type.Optional(
       Type.Object(
         { name: SecretName },
-        { ...closed, description: "Secret with `tls.crt`, `tls.key` and `ca.crt` (cert-manager's format). All nodes present it." },
+        {
+          ...closed,
+          description:
+            "Secret with `tls.crt`, `tls.key` and `ca.crt` (cert-manager's format). All nodes present it. If unset, the operator " +
+            'issues a certificate, in the Secret NAME-nodes-tls.',
+        },
       ),
     ),
     caSecretRef: Type.Optional(
@@ -45,8 +51,8 @@ const S3TlsSettings = Type.Object(
       default: 'Auto',
       description:
         'TLS for S3 clients. `Accept`: HTTPS and HTTP on the same port. `Require`: HTTP is rejected, except for probes. `Auto`: ' +
-        '`Accept` if `secretRef` or `issuerRef` is set, or if cert-manager was installed when the cluster was created; otherwise ' +
-        '`Disabled`. Changes are applied without restarts.',
+        '`Require` if `status.tlsDefault` says so, as for every new cluster; otherwise `Accept` if `secretRef`, `issuerRef` or ' +
+        '`status.s3Certificate` is set, and else `Disabled`. Changes are applied without restarts.',
     }),
     endpointScheme: Type.Optional(
       Type.Enum(['Auto', 'HTTPS'], {
@@ -62,7 +68,7 @@ const S3TlsSettings = Type.Object(
           ...closed,
           description:
             'TLS Secret with `tls.crt` and `tls.key`. The certificate must cover the names that clients connect to. If unset, the ' +
-            'operator requests a certificate from cert-manager, in the Secret NAME-s3-tls.',
+            'operator or `issuerRef` issues a certificate, in the Secret NAME-s3-tls.',
         },
       ),
     ),

@@ -9,8 +9,7 @@ import { messageOf } from '../../node/text/message-of.ts';
 import { DESIRED_HASH, FINALIZER } from '../api/annotations.ts';
 import { KIND } from '../api/cluster.ts';
 import { hashOf } from '../desired/hash.ts';
-import { MANAGER } from '../desired/names.ts';
-import { isControlledBy, isOrphanOf } from '../desired/ownership.ts';
+import { isControlledBy, isOrphanOf, isOwnSecret } from '../desired/ownership.ts';
 import type { KubeClient } from '../kube/client.ts';
 import {
   ApiError,
@@ -30,6 +29,7 @@ import { encodeData } from '../kube/secret-data.ts';
 import type { Action, PlannedEvent } from '../plan/actions.ts';
 import type { ObservedCluster } from '../plan/snapshot.ts';
 import { adoptOrphan } from './adopt.ts';
+import { fulfil } from './sign-certificate.ts';
 
 /** The object of a delete or patch may already be deleted, or recreated under the same name. */
 const GONE = [isNotFound, isConflict];
@@ -110,6 +110,9 @@ async function applyAction(action: Action, context: ApplyContext): Promise<strin
     case 'try-apply':
       await tryApply(action, context);
       return undefined;
+    case 'store-certificate':
+      await storeCertificate(action, context);
+      return undefined;
     case 'delete-child': {
       const resource = childResource(action.childKind);
       await unless(GONE, deleteObject(client, resource, { namespace, name: action.name, uid: action.uid, propagation: 'Background' }));
@@ -165,10 +168,9 @@ async function claim(object: KubernetesObject, context: ApplyContext): Promise<K
   return undefined;
 }
 
-/** Secrets that outlive the resource have no owner, and are recognized by the operator's label. */
 async function findOwnSecret(object: KubernetesObject, { client, lookup }: ApplyContext): Promise<KubernetesObject | undefined> {
   const known = lookup(object.kind ?? '', object.metadata?.name ?? '') ?? (await find(object, client));
-  if (known !== undefined && known.metadata?.labels?.['app.kubernetes.io/managed-by'] !== MANAGER) throw new ChildNotOurs(object);
+  if (known !== undefined && !isOwnSecret(known.metadata ?? {})) throw new ChildNotOurs(object);
   return known;
 }
 
@@ -182,6 +184,21 @@ async function tryApply({ objects, reason }: Extract<Action, { kind: 'try-apply'
     for (const object of objects) await applyChild({ kind: 'apply', object, owned: true }, context);
   } catch (error) {
     context.warn({ type: 'Warning', reason, message: messageOf(error) }, isTransient(error) || error instanceof ChildLeaving);
+  }
+}
+
+/** A conflict means that the snapshot was outdated, so no key is ever overwritten unseen. */
+async function storeCertificate(
+  { metadata, replaces, order }: Extract<Action, { kind: 'store-certificate' }>,
+  { client, warn }: ApplyContext,
+): Promise<void> {
+  try {
+    const data = encodeData(await fulfil(order));
+    const created = { apiVersion: 'v1', kind: 'Secret', metadata, type: 'kubernetes.io/tls', data };
+    const change = { ...metadata, body: { metadata: { resourceVersion: replaces, labels: metadata.labels }, data } };
+    await unless(GONE, replaces === undefined ? createObject(client, created) : mergeObject(client, resources.secrets, change));
+  } catch (error) {
+    warn({ type: 'Warning', reason: 'CertificateNotRequested', message: messageOf(error) }, isTransient(error));
   }
 }
 

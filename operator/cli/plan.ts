@@ -10,7 +10,7 @@ import type { ClusterSecrets } from '../desired/config.ts';
 import { decodeLayout } from '../desired/layout.ts';
 import { defaultPeerName, type PeerTlsSettings } from '../desired/peer-tls.ts';
 import type { S3TlsSettings } from '../desired/s3-tls.ts';
-import { desiredS3Tls } from '../desired/s3-tls-mode.ts';
+import { desiredS3Tls, resolveTls } from '../desired/tls-mode.ts';
 import type { LocalState } from '../local/directory/local-state.ts';
 import { lockHolder } from '../local/directory/lock.ts';
 import { type DataPaths, dataPaths } from '../local/directory/paths.ts';
@@ -174,12 +174,12 @@ export function hiddenSecrets(cluster: OpenLakeCluster): ClusterSecrets & { read
 }
 
 function hiddenPeerTls(cluster: OpenLakeCluster): PeerTlsSettings | undefined {
-  const { mode, name = defaultPeerName(cluster) } = cluster.spec.tls.peer;
+  const { mode, name = defaultPeerName(cluster) } = resolveTls(cluster.spec.tls).peer;
   if (mode === 'Disabled') return undefined;
   return { mode: mode === 'Require' ? 'require' : 'accept', name, certificate: HIDDEN, key: HIDDEN, ca: HIDDEN };
 }
 
 function hiddenS3Tls(cluster: OpenLakeCluster): S3TlsSettings | undefined {
-  const desired = desiredS3Tls(cluster, false);
+  const desired = desiredS3Tls(cluster);
   return desired.kind === 'off' ? undefined : { mode: desired.isRequired ? 'require' : 'accept', certificate: HIDDEN, key: HIDDEN };
 }

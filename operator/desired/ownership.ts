@@ -22,6 +22,11 @@ export function isOrphanOf({ metadata }: KubernetesObject, { name }: Cluster): b
   );
 }
 
+/** Secrets that outlive the resource have no owner, and are recognized by the operator's label. */
+export function isOwnSecret({ labels }: { readonly labels?: Readonly<Record<string, string>> | undefined }): boolean {
+  return labels?.['app.kubernetes.io/managed-by'] === MANAGER;
+}
+
 /** Whether a pass plans with this object, and so deletes it if the spec does not need it. */
 export function isChildOf(object: KubernetesObject, cluster: Cluster): boolean {
   if (isControlledBy(object, cluster)) return true;

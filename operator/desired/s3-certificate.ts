@@ -1,13 +1,10 @@
-/**
- * The cert-manager objects for a resource that references no Secret: the S3 certificate and, unless it names an issuer, a CA for the
- * cluster.
- */
+/** The names in the S3 certificate, and the cert-manager objects that request it: unless the resource names an issuer, with a CA. */
 import type { KubernetesObject } from '@kubernetes/client-node';
 import { GROUP, type OpenLakeCluster } from '../api/cluster.ts';
 import type { MemberStatus } from '../api/status.ts';
 import { hashOf } from './hash.ts';
 import { childMetadata, consoleName, storageName } from './names.ts';
-import { s3SecretName } from './s3-tls-mode.ts';
+import { s3CaName, s3SecretName } from './tls-mode.ts';
 
 export const CERT_MANAGER = 'cert-manager.io';
 
@@ -39,17 +36,17 @@ export function certificateRequest(cluster: OpenLakeCluster, members: readonly M
     make('Certificate', 's3-ca', {
       isCA: true,
       commonName: `${name}.${cluster.metadata.namespace}`.slice(0, MAX_COMMON_NAME),
-      secretName: `${name}-s3-ca`,
+      secretName: s3CaName({ name }),
       duration: CA_LIFETIME,
       // With the same key, clients that trust the old CA certificate keep working after it is renewed.
       privateKey: { ...KEY, rotationPolicy: 'Never' },
       issuerRef: issuer(`${name}-s3-self-signed`),
     }),
-    make('Issuer', 's3-ca', { ca: { secretName: `${name}-s3-ca` } }),
+    make('Issuer', 's3-ca', { ca: { secretName: s3CaName({ name }) } }),
   ];
   const spec = {
     secretName: s3SecretName({ name }),
-    ...subjects(cluster, members),
+    ...s3Subjects(cluster, members),
     usages: ['digital signature', 'server auth'],
     privateKey: { ...KEY, rotationPolicy: 'Always' },
     issuerRef: issuerRef ?? issuer(`${name}-s3-ca`),
@@ -64,7 +61,7 @@ function issuer(name: string): { readonly name: string; readonly kind: string; r
 }
 
 /** Every name and address by which clients may reach the cluster. */
-function subjects(
+export function s3Subjects(
   { metadata, spec }: OpenLakeCluster,
   members: readonly MemberStatus[],
 ): { readonly dnsNames: readonly string[]; readonly ipAddresses?: readonly string[] } {

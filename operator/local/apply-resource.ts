@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ClusterSpec, OpenLakeCluster } from '../api/cluster.ts';
 import { hashOf } from '../desired/hash.ts';
+import { withTlsDefaults } from '../desired/tls-mode.ts';
 import { askSupervisor } from './ask-supervisor.ts';
 import type { LocalState } from './directory/local-state.ts';
 import { alreadyRuns } from './directory/lock.ts';
@@ -38,7 +39,7 @@ export function acceptResource(
   const { remotes } = readRemotes(local, { paths, given: secrets });
   const isSame = isDeepStrictEqual(cluster.spec, state.cluster.spec) && hashOf(remotes) === hashOf(appliedRemotes(paths));
   if (state.phase !== 'Ready' || isSame) throw new LocalError(running);
-  const fields = restartFields(state.cluster.spec, cluster.spec);
+  const fields = restartFields(withTlsDefaults(state.cluster, {}).spec, withTlsDefaults(cluster, {}).spec);
   if (fields.length > 0) throw new LocalError(`Cannot change ${fields.join(', ')} without a restart: ${running}`);
   const memberIds = checkAddedPools(local, state, paths);
   // The certificate must be valid for the new nodes too.

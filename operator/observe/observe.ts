@@ -12,7 +12,9 @@ import { type RemoteSpec, secretsOfRemotes } from '../api/remotes.ts';
 import type { ClusterStatus, MemberStatus } from '../api/status.ts';
 import { configSecretName, consoleName, identitySecretName, rootSecretName, storageName } from '../desired/names.ts';
 import { isChildOf, isControlledBy, isOrphanOf } from '../desired/ownership.ts';
-import { s3CertificateName, s3SecretName } from '../desired/s3-tls-mode.ts';
+import { isReadable } from '../desired/peer-tls.ts';
+import { REQUEST_LABEL } from '../desired/s3-certificate.ts';
+import { peerCaName, peerSecretName, s3CaName, s3CertificateName, s3SecretName } from '../desired/tls-mode.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { isForbidden, isNotFound, unless } from '../kube/errors.ts';
 import { getObject } from '../kube/patch.ts';
@@ -75,7 +77,8 @@ export async function observe(key: string, options: ObserveOptions): Promise<Sna
   const others = observeOthers(isTaking ? await listClusters(options) : knownClusters(options.caches), cluster);
   const files = await observeConfigFiles(options.client, cluster);
   const applied = files === undefined ? undefined : readAppliedSecrets(files);
-  const answers = await askMembers(cluster, { pods, secrets, nowMs: options.nowMs, tls: adminTlsOf(applied?.s3Tls) });
+  const tls = adminTlsOf(applied?.s3Tls) ?? (applied === undefined ? pinSecret(cluster, secrets) : undefined);
+  const answers = await askMembers(cluster, { pods, secrets, nowMs: options.nowMs, tls });
   return {
     nowMs: options.nowMs(),
     leaseAgeMs: options.leaseAgeMs(),
@@ -132,7 +135,8 @@ type WrittenSpec = {
 /** The Secrets that the resource references, those that the operator generates, and the identity of a cluster to adopt. */
 function observeSecrets(caches: NamespaceCaches, cluster: ObservedCluster): ObservedSecret[] {
   const spec = storedSpecInEffect(cluster) as WrittenSpec | undefined;
-  const names = new Set([identitySecretName(cluster), rootSecretName(cluster), s3SecretName(cluster), ...secretsOfRemotes(spec?.remotes)]);
+  const generated = [identitySecretName, rootSecretName, s3SecretName, s3CaName, peerSecretName, peerCaName].map((name) => name(cluster));
+  const names = new Set([...generated, ...secretsOfRemotes(spec?.remotes)]);
   const { secretRef, caSecretRef } = spec?.tls?.peer ?? {};
   const roots = (spec?.credentials?.root ?? []).map((entry) => entry.secretRef);
   const { tokenSecretRef, caSecretRef: kmsCaSecretRef } = spec?.encryption?.kms ?? {};
@@ -148,6 +152,7 @@ function observeSecrets(caches: NamespaceCaches, cluster: ObservedCluster): Obse
     .filter(isWanted)
     .map(({ metadata, data }) => ({
       name: metadata?.name ?? '',
+      resourceVersion: metadata?.resourceVersion,
       labels: metadata?.labels ?? {},
       data: decodeData(data),
     }));
@@ -166,9 +171,17 @@ async function observeConfigFiles(client: KubeClient, cluster: ObservedCluster):
   return isControlledBy(secret, cluster) || (clusterId !== undefined && readAppliedClusterId(files) === clusterId) ? files : undefined;
 }
 
+/** While the configuration is lost, nodes that require TLS must still not get the admin token in plaintext. */
+function pinSecret(cluster: ObservedCluster, secrets: readonly ObservedSecret[]): AdminTls | undefined {
+  if (cluster.status.endpoints?.admin?.startsWith('https:') !== true) return undefined;
+  const wanted = (storedSpecInEffect(cluster) as WrittenSpec | undefined)?.tls?.s3?.secretRef?.name ?? s3SecretName(cluster);
+  const chain = secrets.find(({ name }) => name === wanted)?.data['tls.crt'] ?? '';
+  return { certificates: [chain].filter(isReadable), isRequired: true };
+}
+
 /** The Certificate is applied after the other objects of its request, so it is the last one to be adopted. */
 async function isRequestOrphaned(client: KubeClient, cluster: ObservedCluster, secrets: readonly ObservedSecret[]): Promise<boolean> {
-  if (!secrets.some(({ name }) => name === s3SecretName(cluster))) return false;
+  if (!secrets.some(({ name, labels }) => name === s3SecretName(cluster) && labels[REQUEST_LABEL] !== undefined)) return false;
   const place = { namespace: cluster.namespace, name: s3CertificateName(cluster) };
   // A pass must not depend on cert-manager.
   const certificate = await getObject(client, resources.certificates, place).catch(() => undefined);

@@ -53,6 +53,7 @@ export function beginDraft(snapshot: Snapshot): Draft {
       rdma: recorded.rdma ?? [],
       rdmaReturns: recorded.rdmaReturns ?? [],
       certificates: recorded.certificates ?? [],
+      tlsDefault: recorded.tlsDefault,
       s3Certificate: recorded.s3Certificate,
       isS3Private: recorded.endpoints?.admin?.startsWith('https:') === true,
       isS3Https: recorded.endpoints?.s3?.startsWith('https:') === true,

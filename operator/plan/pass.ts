@@ -7,6 +7,7 @@
 import { FINALIZER } from '../api/annotations.ts';
 import type { OpenLakeCluster } from '../api/cluster.ts';
 import type { ConditionType } from '../api/reasons.ts';
+import { withTlsDefaults } from '../desired/tls-mode.ts';
 import type { Pass } from './actions.ts';
 import { checkGuards } from './children/check-guards.ts';
 import { exposeStorageNetwork } from './children/storage-service.ts';
@@ -17,6 +18,8 @@ import { BUSY_MS, beginDraft, type Draft, STEADY_MS } from './draft.ts';
 import { compareStatus } from './events.ts';
 import { isStopped } from './health/members.ts';
 import { type SetHealth, withObjects, withStoppedNodes } from './health/sets.ts';
+import { issueCertificates } from './issuer/issue-certificates.ts';
+import { decideTlsDefaults } from './issuer/tls-default.ts';
 import { checkNodes } from './members/check-nodes.ts';
 import { placeMembers } from './members/place-members.ts';
 import { recoverMembers } from './members/recover-members.ts';
@@ -76,10 +79,13 @@ function runCluster(draft: Draft, { hasFailed }: { readonly hasFailed: boolean }
   if (secrets === undefined) return checkCertificates(draft, resource);
   markChecked(draft, 'RemotesValid');
 
-  const peerTls = changePeerTls(draft, resource);
-  if (peerTls === undefined) return checkCertificates(draft, resource);
-  const s3Tls = changeS3Tls(draft, resource);
-  if (s3Tls === undefined) return;
+  const { tlsDefault, s3Certificate } = decideTlsDefaults(draft.snapshot, { resource, identity: secrets.identity });
+  Object.assign(draft.status, { tlsDefault, s3Certificate });
+  const secured = withTlsDefaults(resource, { tlsDefault, s3Certificate });
+  const issued = issueCertificates(draft, secured);
+  const peerTls = changePeerTls(draft, secured, issued.peer);
+  const s3Tls = changeS3Tls(draft, secured, issued.s3);
+  if (peerTls === undefined || s3Tls === undefined) return;
 
   const masterKeys = changeMasterKeys(draft, { resource, clusterId: secrets.identity.clusterId });
   if (masterKeys === undefined) return;
@@ -106,7 +112,7 @@ function runCluster(draft: Draft, { hasFailed }: { readonly hasFailed: boolean }
 
 /** If the pass ends for a late Secret, a malformed certificate is reported nevertheless. What the steps decide is discarded. */
 function checkCertificates({ snapshot, findings }: Draft, resource: OpenLakeCluster): void {
-  if ((findings.CredentialsValid ?? findings.CertificatesValid)?.isLate !== true) return;
+  if (findings.CredentialsValid?.isLate !== true) return;
   const trial = beginDraft(snapshot);
   changePeerTls(trial, resource);
   changeS3Tls(trial, resource);

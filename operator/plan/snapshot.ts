@@ -95,6 +95,7 @@ export type ObservedPod = {
 
 export type ObservedSecret = {
   readonly name: string;
+  readonly resourceVersion?: string | undefined;
   readonly labels: Readonly<Record<string, string>>;
   /** Decoded from base64. */
   readonly data: Readonly<Record<string, string>>;

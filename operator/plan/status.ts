@@ -15,6 +15,7 @@ import { summarizeProgress } from './health/healing.ts';
 import { describeLinks } from './health/links.ts';
 import { describeStates } from './health/member-names.ts';
 import { describeMember } from './health/members.ts';
+import { whyJobsAvoidRdma } from './health/rdma-clients.ts';
 import { isWritable, type SetHealth } from './health/sets.ts';
 import { isExplainedByStarts, wereNodesStarting } from './health/starting.ts';
 import { describeTransfers } from './health/transfers.ts';
@@ -33,6 +34,7 @@ export type StatusInput = ProgressInput & {
   readonly rdma: NonNullable<ClusterStatus['rdma']>;
   readonly rdmaReturns: NonNullable<ClusterStatus['rdmaReturns']>;
   readonly certificates: NonNullable<ClusterStatus['certificates']>;
+  readonly tlsDefault: ClusterStatus['tlsDefault'];
   readonly s3Certificate: ClusterStatus['s3Certificate'];
   /** Whether nodes reject S3 clients without TLS. */
   readonly isS3Private: boolean;
@@ -80,8 +82,10 @@ export function buildStatus(input: StatusInput): ClusterStatus {
     ...deadline,
     ...(input.rollout === undefined ? {} : { rollout: input.rollout }),
     ...(members.length === 0 ? {} : { rdma: input.rdma }),
+    ...rdmaClientsOf(input),
     ...(input.rdmaReturns.length === 0 ? {} : { rdmaReturns: input.rdmaReturns }),
     ...(input.certificates.length === 0 ? {} : { certificates: input.certificates }),
+    ...(input.tlsDefault === undefined ? {} : { tlsDefault: input.tlsDefault }),
     ...(input.s3Certificate === undefined ? {} : { s3Certificate: input.s3Certificate }),
     ...(input.masterKeys.length === 0 ? {} : { masterKeys: [...input.masterKeys] }),
     ...(input.config === undefined ? {} : { config: input.config }),
@@ -110,6 +114,12 @@ function endpointsOf({ cluster, spec, members, isS3Private, isS3Https }: StatusI
       ...consoleEndpoint(spec, `${scheme}://${consoleName(cluster)}.${cluster.namespace}.svc`),
     },
   };
+}
+
+function rdmaClientsOf({ spec, members, rdma, isS3Https }: StatusInput): Pick<ClusterStatus, 'rdmaClients'> {
+  const hasDevices = rdma.length > 0 || members.some(({ answer }) => (answer?.info?.rdma?.devices?.length ?? 0) > 0);
+  const rdmaClients = spec && whyJobsAvoidRdma(spec, { isS3Https, hasDevices });
+  return rdmaClients === undefined ? {} : { rdmaClients };
 }
 
 function linksOf({ members, cluster, nowMs }: StatusInput): Pick<ClusterStatus, 'links'> {

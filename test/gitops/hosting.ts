@@ -6,10 +6,12 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import https from 'node:https';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
+import { parseDocument } from 'yaml';
 import { version } from '../architecture/version-files.ts';
 import { CertificateAuthority, P256, placeCertificate } from '../certificates.ts';
 import { operatorChart, root } from '../kube/helm.ts';
 import { startRegistry } from '../nodes/registry.ts';
+import { PLAINTEXT } from '../operator/sample-cluster.ts';
 import { toolPath } from '../provision/kubernetes.mjs';
 import { requireOwnNetwork } from '../support/own-network.ts';
 
@@ -44,6 +46,10 @@ export async function startHosting(folder: string): Promise<Hosting> {
   const tree = join(folder, 'git/storage/openlake.git');
   mkdirSync(tree, { recursive: true });
   cpSync(join(root, 'helm/examples/repository'), tree, { recursive: true });
+  // The tests use plain HTTP.
+  const lake = parseDocument(readFileSync(join(tree, 'cluster/lake.yaml'), 'utf8'));
+  lake.setIn(['spec', 'tls'], PLAINTEXT);
+  writeFileSync(join(tree, 'cluster/lake.yaml'), String(lake));
   const identity = ['-c', 'user.name=Test', '-c', 'user.email=test@example.com'];
   const git: Hosting['git'] = (...words) => execFileSync('git', [...identity, ...words], { cwd: tree, encoding: 'utf8' }).trim();
   git('init', '--initial-branch=main');

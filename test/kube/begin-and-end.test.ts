@@ -7,6 +7,7 @@ import { randomBytes } from 'node:crypto';
 import { after, before, describe, test } from 'node:test';
 import { CreateBucketCommand, GetObjectCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
 import type { ClusterStatus } from '../../operator/api/status.ts';
+import { PLAINTEXT } from '../operator/sample-cluster.ts';
 import { FOUR_NODE_POOLS, startFourNodes } from './four-nodes.ts';
 import { condition, type KubeCluster, operatorRights } from './kube-cluster.ts';
 import type { Service } from './service.ts';
@@ -15,6 +16,7 @@ const KEYS = { accessKey: 'AKIABEGINBEGINBEGIN1', secretKey: 'begin-secret-begin
 
 const spec = (change: object = {}): object => ({
   version: '0.6.0',
+  tls: PLAINTEXT,
   pools: FOUR_NODE_POOLS,
   io: { memory: '128Mi', cores: 1 },
   credentials: { root: [{ secretRef: { name: 'root-keys' } }] },

@@ -7,13 +7,14 @@ import { chownSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { V1PodList } from '@kubernetes/client-node';
+import { PLAINTEXT } from '../operator/sample-cluster.ts';
 import { FOUR_NODE_POOLS, startFourNodes } from './four-nodes.ts';
 import { condition, type KubeCluster, storagePods, storagePodUids } from './kube-cluster.ts';
 
 const USER = 1000;
 
 function spec(service: object): object {
-  return { version: '0.6.0', pools: FOUR_NODE_POOLS, io: { memory: '128Mi', cores: 1 }, pod: { runAsUser: USER }, service };
+  return { version: '0.6.0', tls: PLAINTEXT, pools: FOUR_NODE_POOLS, io: { memory: '128Mi', cores: 1 }, pod: { runAsUser: USER }, service };
 }
 
 describe('a cluster among jobs', () => {

@@ -16,6 +16,7 @@ import { CreateBucketCommand, ListBucketsCommand, S3Client } from '@aws-sdk/clie
 import type { KubernetesListObject, KubernetesObject } from '@kubernetes/client-node';
 import type { ClusterStatus } from '../../operator/api/status.ts';
 import { CertificateAuthority } from '../certificates.ts';
+import { PLAINTEXT } from '../operator/sample-cluster.ts';
 import { random, seed } from '../support/random.ts';
 import { GPU_AND_RDMA } from './fake-node.ts';
 import { FOUR_NODE_POOLS } from './four-nodes.ts';
@@ -35,12 +36,13 @@ type Change = { readonly roots: readonly ('old' | 'new')[]; readonly repository?
 function spec(change: Change): object {
   return {
     version: '0.6.0',
+    tls: PLAINTEXT,
     image: { repository: change.repository ?? 'openlake/node' },
     pools: FOUR_NODE_POOLS,
     io: { memory: '128Mi', cores: 1 },
     credentials: { root: change.roots.map((name) => ({ secretRef: { name: `root-${name}` } })) },
     update: { minReadySeconds: 0 },
-    ...(change.tls === true ? { tls: { peer: { mode: 'Require', secretRef: { name: 'lake-tls' } } } } : {}),
+    ...(change.tls === true ? { tls: { ...PLAINTEXT, peer: { mode: 'Require', secretRef: { name: 'lake-tls' } } } } : {}),
     ...(change.adopt === undefined ? {} : { adopt: change.adopt }),
   };
 }

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { dataPlaneFile, installedVersion } from '../../node/runtime/installation.ts';
 import { blocksOf } from '../cluster/users-page.ts';
+import { PLAINTEXT } from '../operator/sample-cluster.ts';
 import { GPU_AND_RDMA } from './fake-node.ts';
 import { FOUR_NODE_POOLS } from './four-nodes.ts';
 import { allMembersServe, condition, startKubeCluster, storagePodUids } from './kube-cluster.ts';
@@ -12,7 +13,7 @@ import { runScript } from './page-commands.ts';
 import { root, sharedControlPlane } from './shared.ts';
 
 const OLD = '0.5.0';
-const SPEC = { pools: FOUR_NODE_POOLS, io: { memory: '128Mi', cores: 1 } };
+const SPEC = { tls: PLAINTEXT, pools: FOUR_NODE_POOLS, io: { memory: '128Mi', cores: 1 } };
 
 /** These nodes, which only report an old release. The samples in test/fixtures cover the drives of real ones. */
 function writeRelease(folder: string): string {

@@ -4,11 +4,18 @@ import { after, before, describe, test } from 'node:test';
 import type { V1Ingress, V1Pod, V1PodList } from '@kubernetes/client-node';
 import type { PublicSettings } from '../../node/console/public-settings.ts';
 import { type RunningPlugin, startConsolePlugin } from '../operator/cli/forwarding-gateway.ts';
+import { PLAINTEXT } from '../operator/sample-cluster.ts';
 import { FOUR_NODE_POOLS, startFourNodes } from './four-nodes.ts';
 import { allMembersServe, type KubeCluster } from './kube-cluster.ts';
 import { proxyService } from './kubelet/service-proxy.ts';
 
-const spec = (console: object): object => ({ version: '0.6.0', pools: FOUR_NODE_POOLS, io: { memory: '128Mi', cores: 1 }, console });
+const spec = (console: object): object => ({
+  version: '0.6.0',
+  tls: PLAINTEXT,
+  pools: FOUR_NODE_POOLS,
+  io: { memory: '128Mi', cores: 1 },
+  console,
+});
 
 describe('the console on Kubernetes', () => {
   let cluster: KubeCluster;

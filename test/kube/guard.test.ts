@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { V1Pod, V1PodDisruptionBudget, V1PodList } from '@kubernetes/client-node';
+import { PLAINTEXT } from '../operator/sample-cluster.ts';
 import { FOUR_NODE_POOLS, startFourNodes } from './four-nodes.ts';
 import { condition, type KubeCluster } from './kube-cluster.ts';
 import type { Service } from './service.ts';
@@ -9,7 +10,7 @@ import type { Service } from './service.ts';
 async function startWith(pools: readonly object[]): Promise<{ readonly cluster: KubeCluster; readonly operator: Service }> {
   const cluster = await startFourNodes();
   const operator = await cluster.startOperator();
-  await cluster.apply({ version: '0.6.0', pools, io: { memory: '128Mi', cores: 1 } });
+  await cluster.apply({ version: '0.6.0', tls: PLAINTEXT, pools, io: { memory: '128Mi', cores: 1 } });
   await cluster.waitFor('the cluster to be Ready', (status) => condition(status, 'Ready').status === 'True');
   return { cluster, operator };
 }

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { sendStep } from '../../node/client/link-requests.ts';
 import type { BucketStatus } from '../../operator/api/bucket.ts';
 import { createStorageClient } from '../../operator/tenants/storage-client.ts';
+import { PLAINTEXT } from '../operator/sample-cluster.ts';
 import { startOrigin } from '../operator/tenants/origin.ts';
 import { waitForValue, waitUntil } from '../support/wait.ts';
 import { FOUR_NODE_POOLS, startFourNodes } from './four-nodes.ts';
@@ -18,7 +19,7 @@ test('a tenant links within allow, is refused outside it, and a withdrawn rule s
   const declare = (allow: readonly object[]): Promise<void> => {
     const remotes = [{ name: 'origin', endpoint: origin.endpoint, credentials: { secretRef: { name: 'origin' } }, allow }];
     const io = { memory: '128Mi', cores: 1 };
-    return cluster.apply({ version: '0.6.0', pools: FOUR_NODE_POOLS, io, allowedNamespaces: { from: 'All' }, remotes });
+    return cluster.apply({ version: '0.6.0', tls: PLAINTEXT, pools: FOUR_NODE_POOLS, io, allowedNamespaces: { from: 'All' }, remotes });
   };
   const apply = async (kind: string, name: string, spec: object): Promise<void> => {
     const clusterRef = { name: 'minimal', namespace: cluster.namespace };

@@ -9,6 +9,7 @@ import { after, before, describe, test } from 'node:test';
 import { CreateBucketCommand, S3Client } from '@aws-sdk/client-s3';
 import type { V1Service } from '@kubernetes/client-node';
 import type { ClusterStatus } from '../../operator/api/status.ts';
+import { PLAINTEXT } from '../operator/sample-cluster.ts';
 import { createNode, type FakeNode, GPU_AND_RDMA } from './fake-node.ts';
 import { condition, type KubeCluster, startKubeCluster, storagePods } from './kube-cluster.ts';
 import type { ServiceProxy } from './kubelet/service-proxy.ts';
@@ -19,6 +20,7 @@ const KEYS = { accessKey: 'AKIAODDODDODDODDODD1', secretKey: 'odd-secret-odd-sec
 
 const spec = (repository: string, memory = '128Mi'): object => ({
   version: '0.6.0',
+  tls: PLAINTEXT,
   image: { repository },
   pools: [
     {

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { awsShell, commandsOf } from '../cluster/users-page.ts';
 import { temporaryFolder } from '../node/engine/node-process.ts';
+import { PLAINTEXT } from '../operator/sample-cluster.ts';
 import { toolPath } from '../provision/kubernetes.mjs';
 import { FOUR_NODE_POOLS, startFourNodes } from './four-nodes.ts';
 import { allMembersServe } from './kube-cluster.ts';
@@ -29,7 +30,7 @@ test('a pod reads by the token of its ServiceAccount', async () => {
   );
   await cluster.startOperator();
   const credentials = { root: [{ secretRef: { name: 'root-keys' } }] };
-  await cluster.apply({ version: '0.6.0', pools: FOUR_NODE_POOLS, io: { memory: '128Mi', cores: 1 }, credentials });
+  await cluster.apply({ version: '0.6.0', tls: PLAINTEXT, pools: FOUR_NODE_POOLS, io: { memory: '128Mi', cores: 1 }, credentials });
   await cluster.waitFor('all members to serve', allMembersServe);
 
   const node = { listen: { s3: `${cluster.nodes[0]?.address}:9000` }, cluster: { region: 'us-east-1' }, credentials: [KEYS] };

@@ -2,10 +2,17 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { ClusterStatus } from '../../operator/api/status.ts';
+import { PLAINTEXT } from '../operator/sample-cluster.ts';
 import { FOUR_NODE_POOLS, startFourNodes } from './four-nodes.ts';
 import { allMembersServe, condition, type KubeCluster, storagePodUids } from './kube-cluster.ts';
 
-const SPEC = { version: '0.6.0', pools: FOUR_NODE_POOLS, io: { memory: '128Mi', cores: 1 }, update: { minReadySeconds: 0 } };
+const SPEC = {
+  version: '0.6.0',
+  tls: PLAINTEXT,
+  pools: FOUR_NODE_POOLS,
+  io: { memory: '128Mi', cores: 1 },
+  update: { minReadySeconds: 0 },
+};
 
 describe('protection', () => {
   let cluster: KubeCluster;

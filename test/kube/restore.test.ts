@@ -2,11 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { KubernetesObject } from '@kubernetes/client-node';
+import { PLAINTEXT } from '../operator/sample-cluster.ts';
 import { FOUR_NODE_POOLS, startFourNodes } from './four-nodes.ts';
 import { allMembersServe, condition, storagePodUids } from './kube-cluster.ts';
 
 const spec = {
   version: '0.6.0',
+  tls: PLAINTEXT,
   pools: FOUR_NODE_POOLS,
   io: { memory: '128Mi', cores: 1 },
   console: { ingress: { host: 'console.example.com', s3Host: 's3.example.com' } },

@@ -2,12 +2,14 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { ClusterStatus } from '../../operator/api/status.ts';
+import { PLAINTEXT } from '../operator/sample-cluster.ts';
 import { FOUR_NODE_POOLS, startFourNodes } from './four-nodes.ts';
 import { condition, type KubeCluster } from './kube-cluster.ts';
 
 function spec(env: readonly { readonly name: string; readonly value: string }[]): object {
   return {
     version: '0.6.0',
+    tls: PLAINTEXT,
     pools: FOUR_NODE_POOLS,
     io: { memory: '128Mi', cores: 1 },
     update: { maxUnavailable: '50%', minReadySeconds: 0, progressDeadlineSeconds: 10 },

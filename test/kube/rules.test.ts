@@ -90,8 +90,8 @@ const breaking: Readonly<Record<string, Change>> = {
     service: { domains: ['a.example.com'], websiteDomains: ['a.example.com'] },
   },
   'a variable other than NODE_NAME, which is reserved': { pod: { env: [{ name: 'NODE_NAME', value: 'x' }] } },
-  "secretRef with the name of the certificate's Secret if mode is Accept or Require": {
-    tls: { peer: { mode: 'Accept' } },
+  "secretRef with the name of the certificate's Secret if caSecretRef or name is set": {
+    tls: { peer: { mode: 'Accept', name: 'a' } },
   },
   'kms with tokenSecretRef or kubernetesAuth, which nodes use to authenticate to Vault': {
     encryption: { kms: { address: 'https://vault.example.com' } },

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
-import { CertificateAuthority } from '../certificates.ts';
 import { type Finished, runProgram } from '../cluster/cluster.ts';
 import { blocksOf } from '../cluster/users-page.ts';
 import { toolPath } from '../provision/kubernetes.mjs';
@@ -96,7 +95,7 @@ test('the commands of the page lead from nothing to a Job that reads a bucket, w
     return { code, stdout, stderr };
   };
   const timed = there.slice(0, toTheJob).flatMap((line) => [line, 'echo "after $SECONDS s"']);
-  const { stdout } = await runJob([...variables, ...handOver, 'SECONDS=0', ...timed], 'http');
+  const { stdout } = await runJob([...variables, ...handOver, 'SECONDS=0', ...timed], 'https');
   context.diagnostic(stdout);
   const shown = blocksOf('On a Kubernetes cluster', 'docs/start.md', 'text').flatMap((block) => block.trim().split('\n'));
   assert.ok(shown.length > 0 && shown.every((line) => stdout.includes(line)), stdout);
@@ -108,27 +107,21 @@ test('the commands of the page lead from nothing to a Job that reads a bucket, w
   assert.equal(went.code, 0, `${went.stdout}\n${went.stderr}`);
   assert.equal(went.stdout.match(/^same$/gm)?.length, 2, went.stdout);
 
-  const authority = new CertificateAuthority(plane.folder, 'private');
-  const { certificate, key } = authority.issue({ names: `DNS:${SERVICE}` });
-  const stringData = { 'tls.crt': certificate, 'tls.key': key, 'ca.crt': authority.pem };
-  await plane.apply({ apiVersion: 'v1', kind: 'Secret', metadata: { name: 'own-tls', namespace: NAMESPACE }, stringData });
-  const tls = { s3: { mode: 'Require', secretRef: { name: 'own-tls' } } };
-  await plane.kubectlMust('-n', NAMESPACE, 'patch', 'olc/trial', '--type=merge', '-p', JSON.stringify({ spec: { tls } }));
-  await cluster.waitUntil('the Secret to lead to TLS', async () => {
-    const endpoint = await plane.kubectlMust('-n', 'vision', 'get', 'secret/trainer', '-o', 'jsonpath={.data.AWS_ENDPOINT_URL}');
-    return Buffer.from(endpoint, 'base64').toString().startsWith('https:');
+  const patch = JSON.stringify({ spec: { tls: { s3: { mode: 'Disabled' } } } });
+  await plane.kubectlMust('-n', NAMESPACE, 'patch', 'olc/trial', '--type=merge', '-p', patch);
+  await cluster.waitUntil('the Secret to have no CA', async () => {
+    return (await plane.kubectlMust('-n', 'vision', 'get', 'secret/trainer', '-o', 'jsonpath={.data.ca\\.path}')) === '';
   });
-  await runJob(['kubectl -n vision delete job/hello', ...there.slice(toTheJob - 2, toTheJob)], 'https');
-  await plane.kubectlMust('-n', NAMESPACE, 'delete', 'secret/own-tls');
+  await runJob(['kubectl -n vision delete job/hello', ...there.slice(toTheJob - 2, toTheJob)], 'http');
 
   const came = await run(back);
   assert.equal(came.code, 0, `${came.stdout}\n${came.stderr}`);
   const left = (): Promise<string> =>
     plane.kubectlMust('get', 'openlakeclusters,daemonsets,deployments,services,secrets', '-n', NAMESPACE, '-o', 'name');
   // Kubernetes removes the resource's children some time after it.
-  await cluster.waitUntil('all but three Secrets to be gone', async () => {
+  await cluster.waitUntil('all but the generated Secrets to be gone', async () => {
     const names = (await left()).trim().split('\n').toSorted();
-    return /^secret\/trial-identity secret\/trial-master-key-[0-9a-f]{8} secret\/trial-root$/.test(names.join(' '));
+    return /^\S+-identity \S+-master-key-[0-9a-f]{8} \S+-nodes-ca \S+-nodes-tls \S+-root \S+-s3-ca \S+-s3-tls$/.test(names.join(' '));
   });
   assert.match(await plane.kubectlMust('get', 'crd', '-o', 'name'), /openlakeclusters/);
   const removal = /`(kubectl -n openlake delete secret [^`]+)`/.exec(page)?.[1] ?? 'false';

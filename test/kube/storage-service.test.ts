@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { V1EndpointSlice } from '@kubernetes/client-node';
 import { storageObjects } from '../../operator/desired/storage-service.ts';
-import { sampleCluster } from '../operator/sample-cluster.ts';
+import { PLAINTEXT, sampleCluster } from '../operator/sample-cluster.ts';
 import { GPU_AND_RDMA } from './fake-node.ts';
 import { FOUR_NODE_POOLS } from './four-nodes.ts';
 import { startKubeCluster } from './kube-cluster.ts';
@@ -18,7 +18,7 @@ test('the Service and its EndpointSlice exist while a storage network is named',
   const slice = `/apis/discovery.k8s.io/v1/namespaces/${cluster.namespace}/endpointslices/minimal-storage`;
   const statuses = async (): Promise<string> =>
     `${(await admin.request('GET', service)).status} ${(await admin.request('GET', slice)).status}`;
-  const spec = { version: '0.6.0', pools: FOUR_NODE_POOLS };
+  const spec = { version: '0.6.0', tls: PLAINTEXT, pools: FOUR_NODE_POOLS };
   await cluster.startOperator();
   await cluster.apply({ ...spec, network: { storageNetworks: ['10.2.0.0/16'] } });
   await cluster.waitUntil('both to exist', async () => (await statuses()) === '200 200');

@@ -8,13 +8,14 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { CertificateAuthority } from '../certificates.ts';
 import { scratchFolder } from '../node/scratch-folder.ts';
+import { PLAINTEXT } from '../operator/sample-cluster.ts';
 import type { Json } from './api-client.ts';
 import { FOUR_NODE_POOLS, startFourNodes } from './four-nodes.ts';
 import { allMembersServe, type Credentials, condition, type KubeCluster, storagePodUids } from './kube-cluster.ts';
 import { createLoad, type VerifiedLoad } from './verified-load.ts';
 
 const allowedNamespaces = { from: 'Selector', selector: { matchLabels: { team: 'red' } } };
-const SPEC = { version: '0.6.0', pools: FOUR_NODE_POOLS, io: { memory: '128Mi', cores: 1 }, allowedNamespaces };
+const SPEC = { version: '0.6.0', tls: PLAINTEXT, pools: FOUR_NODE_POOLS, io: { memory: '128Mi', cores: 1 }, allowedNamespaces };
 const READ_WRITE = { name: 'data', access: 'ReadWrite' };
 
 const allowIf = (Condition: unknown) => ({

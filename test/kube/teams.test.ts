@@ -6,6 +6,7 @@ import type { KubernetesObject, V1Secret } from '@kubernetes/client-node';
 import { TENANT_BINDINGS } from '../../operator/api/annotations.ts';
 import { decodeData } from '../../operator/kube/secret-data.ts';
 import { blocksOf } from '../cluster/users-page.ts';
+import { PLAINTEXT } from '../operator/sample-cluster.ts';
 import { FOUR_NODE_POOLS, startFourNodes } from './four-nodes.ts';
 import { helmMust, objectsOf, operatorChart } from './helm.ts';
 import { allMembersServe, type KubeCluster } from './kube-cluster.ts';
@@ -53,7 +54,7 @@ describe('a team', () => {
 
   before(async () => {
     cluster = await startFourNodes();
-    await cluster.apply({ version: '0.6.0', pools: FOUR_NODE_POOLS, io: { memory: '128Mi', cores: 1 } });
+    await cluster.apply({ version: '0.6.0', tls: PLAINTEXT, pools: FOUR_NODE_POOLS, io: { memory: '128Mi', cores: 1 } });
   });
   after(async () => {
     client?.destroy();

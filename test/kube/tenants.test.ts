@@ -9,10 +9,11 @@ import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { CertificateAuthority } from '../certificates.ts';
 import { CheckedBucket, describeCache, MIB, keysOf as numberedKeys, sendersTo } from '../cluster/cache/cache-bucket.ts';
+import { PLAINTEXT } from '../operator/sample-cluster.ts';
 import { FOUR_NODE_POOLS, startFourNodes } from './four-nodes.ts';
 import { type Credentials, condition, type KubeCluster } from './kube-cluster.ts';
 
-const SPEC = { version: '0.6.0', pools: FOUR_NODE_POOLS, io: { memory: '128Mi', cores: 1 } };
+const SPEC = { version: '0.6.0', tls: PLAINTEXT, pools: FOUR_NODE_POOLS, io: { memory: '128Mi', cores: 1 } };
 
 /** Open to the namespaces of teams. */
 const OPEN_SPEC = {
@@ -255,13 +256,13 @@ describe('buckets and users as resources', () => {
           metadata: { name: 'lake-s3', namespace: cluster.namespace },
           stringData: { 'tls.crt': certificate, 'tls.key': key, 'ca.crt': ca.pem },
         });
-        await cluster.apply({ ...OPEN_SPEC, tls: { s3: { mode: 'Accept', secretRef: { name: 'lake-s3' } } } });
+        await cluster.apply({ ...OPEN_SPEC, tls: { ...PLAINTEXT, s3: { mode: 'Accept', secretRef: { name: 'lake-s3' } } } });
         await cluster.waitUntil(`the ${name} CA`, async () => (await caOf()) === ca.pem);
         writeFileSync(file, (await caOf()) ?? '');
         const secured = { endpoint: endpoint().replace('http:', 'https:'), credentials, ca: file };
         await cluster.waitUntil('a request over TLS', async () => (await cluster.aws(secured, 's3', 'ls', 's3://blue-data/')).code === 0);
       }
-      await cluster.apply({ ...OPEN_SPEC, tls: { s3: { mode: 'Disabled' } } });
+      await cluster.apply({ ...OPEN_SPEC, tls: { ...PLAINTEXT, s3: { mode: 'Disabled' } } });
       await cluster.waitUntil('the CA to be removed', async () => (await caOf()) === undefined);
       assert.deepEqual(await keysOf(blue, 'job'), credentials);
     } finally {

@@ -12,6 +12,7 @@ import { GetObjectCommand, ListBucketsCommand, PutObjectCommand, S3Client } from
 import type { V1Lease, V1PodDisruptionBudget, V1PodList, V1Service } from '@kubernetes/client-node';
 import { CONFIG_NEWS } from '../../operator/api/annotations.ts';
 import type { ClusterStatus } from '../../operator/api/status.ts';
+import { PLAINTEXT } from '../operator/sample-cluster.ts';
 import { GPU_AND_RDMA } from './fake-node.ts';
 import { FOUR_NODE_POOLS } from './four-nodes.ts';
 import { type Credentials, condition, type KubeCluster, startKubeCluster, storagePods } from './kube-cluster.ts';
@@ -33,6 +34,7 @@ const endpoint = (index: number): string => `http://${cluster.nodes[index]?.addr
 function spec(change: object = {}): object {
   return {
     version: '0.6.0',
+    tls: PLAINTEXT,
     pools: FOUR_NODE_POOLS,
     io: { memory: '128Mi', cores: 1 },
     credentials: { root: [{ secretRef: { name: 'root-keys' } }] },

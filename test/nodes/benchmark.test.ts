@@ -9,7 +9,7 @@ import type { Report } from '../../node/benchmark/report/assess.ts';
 import { CertificateAuthority } from '../certificates.ts';
 import type { Finished } from '../cluster/cluster.ts';
 import { waitUntil } from '../support/wait.ts';
-import { isWhole, sharedLake } from './lake.ts';
+import { isWhole, sharedLake, WITHOUT_TLS } from './lake.ts';
 import { CGROUP } from './node-files.ts';
 
 const IS_VERSION_2 = existsSync('/sys/fs/cgroup/cgroup.controllers');
@@ -58,7 +58,7 @@ test('the benchmark names a machine with little CPU time, and restarts no pod', 
   );
   await lake.change({ tls: { s3: { mode: 'Require', secretRef: { name: 'bench' } } } });
   context.after(async () => {
-    await lake.change({ tls: null });
+    await lake.change({ tls: WITHOUT_TLS });
     await lake.waitFor('TLS to be gone', (status, object) => isWhole(status, object) && status.endpoints?.s3?.startsWith('http:') === true);
   });
   const kubeconfig = await lake.plane.serviceAccountKubeconfig('openlake', 'bench');

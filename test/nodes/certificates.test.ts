@@ -9,7 +9,7 @@ import type { ClusterStatus } from '../../operator/api/status.ts';
 import { CertificateAuthority } from '../certificates.ts';
 import { condition } from '../kube/kube-cluster.ts';
 import { waitUntil } from '../support/wait.ts';
-import { isWhole, sharedLake } from './lake.ts';
+import { isWhole, sharedLake, WITHOUT_TLS } from './lake.ts';
 
 const SECRET = 'lake-tls';
 
@@ -51,6 +51,6 @@ test('certificates between nodes take effect, and are renewed', async (context) 
   const requests = await client.end();
   context.diagnostic(`applied after ${onS} s, renewed by another CA after ${renewedS} s, ${requests} requests`);
   assert.deepEqual([...client.said('failed'), ...client.said('wrong')], []);
-  await lake.change({ tls: null });
+  await lake.change({ tls: WITHOUT_TLS });
   await lake.waitFor('TLS to be gone', isWhole);
 });

@@ -39,6 +39,9 @@ export type Lake = RealNodes & {
   readonly startClient: (node: RealNode) => Promise<Client>;
 };
 
+/** `spec.tls` as a merge patch. */
+export const WITHOUT_TLS = { peer: { mode: 'Disabled', secretRef: null }, s3: { mode: 'Disabled', secretRef: null } } as const;
+
 /** The status of the member on a node. */
 export function memberOn({ members = [] }: ClusterStatus, node: RealNode): Partial<MemberStatus> {
   return members.find(({ nodeName }) => nodeName === node.name) ?? {};
@@ -62,7 +65,11 @@ async function make(count: number): Promise<Lake> {
   const ready = page.findIndex((line) => line.includes('wait --for=condition=Ready'));
   const made = await nodes.shell(page.slice(0, ready + 1));
   assert.equal(made.code, 0, `${made.stdout}\n${made.stderr}`);
-  return await lakeOn(nodes);
+  const lake = await lakeOn(nodes);
+  // The clients of these tests use the Service's address, which no certificate covers. start-page.test.ts keeps the default.
+  await lake.change({ tls: WITHOUT_TLS });
+  await lake.waitFor('TLS to be gone', (status, object) => isWhole(status, object) && status.certificates === undefined);
+  return lake;
 }
 
 /** The cluster `trial`, which must be Ready. */

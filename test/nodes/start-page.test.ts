@@ -41,7 +41,7 @@ test('the commands of the page lead from nothing to an object, and back', async 
   await plane.kubectlMust('-n', 'openlake', 'wait', '--for=delete', '--timeout=120s', children, '--all');
   const left = await plane.kubectlMust('-n', 'openlake', 'get', 'secrets', '-o', 'name');
   const kept = left.trim().split('\n').toSorted().join(' ');
-  assert.match(kept, /^secret\/trial-identity secret\/trial-master-key-[0-9a-f]{8} secret\/trial-root$/);
+  assert.match(kept, /^\S+-identity \S+-master-key-[0-9a-f]{8} \S+-nodes-ca \S+-nodes-tls \S+-root \S+-s3-ca \S+-s3-tls$/);
   const gone = await shell(back.slice(removal));
   assert.equal(gone.code, 0, `${gone.stdout}\n${gone.stderr}`);
   for (const node of nodes) {

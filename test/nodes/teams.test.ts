@@ -11,7 +11,7 @@ import type { V1Pod, V1Secret, V1Service } from '@kubernetes/client-node';
 import { version } from '../architecture/version-files.ts';
 import { CertificateAuthority } from '../certificates.ts';
 import { waitUntil } from '../support/wait.ts';
-import { isWhole, type Lake, sharedLake } from './lake.ts';
+import { isWhole, type Lake, sharedLake, WITHOUT_TLS } from './lake.ts';
 
 const TEAMS = ['red', 'blue'] as const;
 const IMAGE = `registry.example.com/openlake/node:${version}`;
@@ -59,7 +59,7 @@ describe('two teams', () => {
   });
   after(async () => {
     for (const team of TEAMS) await lake?.plane.kubectlMust('delete', 'namespace', team, '--timeout=120s');
-    await lake?.change({ allowedNamespaces: null, tls: null });
+    await lake?.change({ allowedNamespaces: null, tls: WITHOUT_TLS });
     await lake?.waitFor('TLS to be gone', isWhole);
     await watch([]);
   });

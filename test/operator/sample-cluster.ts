@@ -8,7 +8,10 @@ import type { Candidate } from '../../operator/plan/snapshot.ts';
 
 type Json = { [key: string]: unknown };
 
-/** The document of a small cluster, after `change` edited it. */
+/** `spec.tls` for tests of other subjects. */
+export const PLAINTEXT = { peer: { mode: 'Disabled' }, s3: { mode: 'Disabled' } } as const;
+
+/** The document of a small cluster without TLS, after `change` edited it. */
 export function sampleDocument(change: (document: { spec: Json; metadata: Json; pool: Json } & Json) => void = () => undefined): Json {
   const pool: Json = {
     name: 'p0',
@@ -20,7 +23,7 @@ export function sampleDocument(change: (document: { spec: Json; metadata: Json; 
     apiVersion: 'openlake.dev/v1alpha1',
     kind: 'OpenLakeCluster',
     metadata: { name: 'sample' },
-    spec: { version: '0.6.0', pools: [pool] },
+    spec: { version: '0.6.0', pools: [pool], tls: { ...PLAINTEXT } },
   };
   const handle = { ...document, spec: document.spec as Json, metadata: document.metadata as Json, pool };
   change(handle);

@@ -49,6 +49,7 @@ export function describeCluster({ metadata, status }: RawCluster, warnings: read
     ...(status.endpoints?.s3 === undefined ? [] : [`S3 at ${status.endpoints.s3}, cluster id ${status.clusterId}`]),
     ...(status.masterKeys === undefined ? [] : [`master key for new objects: ${status.masterKeys[0]}`]),
     ...section('Needs attention', [...attention, ...unrestrictedLines(status.unrestrictedRoles)]),
+    ...(status.rdmaClients === undefined ? [] : [status.rdmaClients]),
     ...section(
       'Ineligible nodes',
       (status.candidates ?? []).map(({ nodeName, reason }) => `${nodeName}: ${reason}`),

@@ -127,14 +127,14 @@ function describeVersion({ spec }: OpenLakeCluster): readonly string[] {
 
 function describeSpeed(
   cluster: OpenLakeCluster,
-  { layout, members = [], rdma, s3Certificate }: ClusterStatus,
+  { layout, members = [], rdma, tlsDefault, s3Certificate }: ClusterStatus,
   nodes: readonly ObservedNode[] | string,
 ): readonly string[] {
   if (layout === undefined) return [];
   const placement = typeof nodes === 'string' ? undefined : { members, nodes };
   return [
     ...drainDeadlineLines(drainDeadline(cluster.spec, layout.sets)),
-    ...forecastLines(forecast(cluster, { layout, rdma, placement, hasDefaultTls: s3Certificate !== undefined })),
+    ...forecastLines(forecast(cluster, { layout, rdma, placement, tls: { tlsDefault, s3Certificate } })),
   ];
 }
 

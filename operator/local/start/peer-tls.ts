@@ -7,6 +7,7 @@
 import { readPeerTls as readNodePeerTls } from '../../../node/config/peer-tls.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { PeerTlsSettings } from '../../desired/peer-tls.ts';
+import { desiredPeerSecret } from '../../desired/tls-mode.ts';
 import { planCertificates } from '../../plan/peer-tls/certificates.ts';
 import type { DataPaths } from '../directory/paths.ts';
 import { readNodeConfigs } from '../directory/rebuild.ts';
@@ -23,8 +24,8 @@ export type PeerTlsSource = {
 
 /** The TLS settings of the nodes; undefined if the resource asks for none. Throws LocalError if no certificates can be used. */
 export function readPeerTls(cluster: OpenLakeCluster, from: PeerTlsSource): PeerTlsSettings | undefined {
-  const { mode, secretRef, caSecretRef } = cluster.spec.tls.peer;
-  const names = [secretRef, caSecretRef].flatMap((reference) => (reference === undefined ? [] : [reference.name]));
+  const { mode, caSecretRef } = cluster.spec.tls.peer;
+  const names = [desiredPeerSecret(cluster), caSecretRef?.name].filter((name) => name !== undefined);
   const secrets = readSecretFolders(from.paths, names);
   const { memberIds, nowMs } = from;
   const found = planCertificates(cluster, { secrets, nowMs, memberIds, appliedName: undefined });

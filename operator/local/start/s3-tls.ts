@@ -4,7 +4,7 @@ import path from 'node:path';
 import { readS3Tls as readNodeS3Tls } from '../../../node/config/s3-tls.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { S3TlsSettings } from '../../desired/s3-tls.ts';
-import { desiredS3Tls } from '../../desired/s3-tls-mode.ts';
+import { desiredS3Tls } from '../../desired/tls-mode.ts';
 import { findS3Certificate } from '../../plan/s3-tls/find-certificate.ts';
 import type { DataPaths } from '../directory/paths.ts';
 import { readNodeConfigs } from '../directory/rebuild.ts';
@@ -15,7 +15,7 @@ import { describeFolders, readSecretFolders } from './secret-folders.ts';
 /** The TLS settings for clients; undefined if the resource asks for none. Throws LocalError if no certificate can be used. */
 export function readS3Tls(cluster: OpenLakeCluster, from: Omit<PeerTlsSource, 'memberIds'>): S3TlsSettings | undefined {
   const { paths, nowMs, note } = from;
-  const wish = desiredS3Tls(cluster, false);
+  const wish = desiredS3Tls(cluster);
   if (wish.kind === 'off') return undefined;
   const names = [wish.secretName];
   const found = findS3Certificate(wish, { secrets: readSecretFolders(paths, names), nowMs, namespace: cluster.metadata.namespace });
@@ -34,7 +34,7 @@ export function readS3Tls(cluster: OpenLakeCluster, from: Omit<PeerTlsSource, 'm
 
 /** The CA bundle, if the Secret's directory has one; for clients on this machine. */
 export function caFile(cluster: OpenLakeCluster, paths: DataPaths): string | undefined {
-  const wish = desiredS3Tls(cluster, false);
+  const wish = desiredS3Tls(cluster);
   if (wish.kind === 'off') return undefined;
   const file = path.resolve(paths.secret(wish.secretName), 'ca.crt');
   return existsSync(file) ? file : undefined;

@@ -5,6 +5,7 @@ import type { Draft } from '../draft.ts';
 import { sumOfHashes } from '../health/newest-config.ts';
 import type { PlacedCluster } from '../members/place-members.ts';
 import { identitySecret } from '../secrets/identity.ts';
+import { withTlsDefault } from '../secrets/own-secret.ts';
 import { childActions, heldTemplates } from './children.ts';
 import { notifyKubelets } from './config-refresh.ts';
 import { keepGuardProbes } from './guard-probes.ts';
@@ -14,7 +15,8 @@ export function writeChildren(draft: Draft, { resource, identity, members, layou
   const { snapshot, actions, status } = draft;
   const recorded = { members, layout, bootstrapped: status.bootstrapped };
   status.config = { hash: sumOfHashes([...children.configHashes.values()]), bytes: bytesOf(children.config.stringData) };
-  actions.push({ kind: 'apply', object: identitySecret(snapshot.cluster, { ...identity, recorded }), owned: false });
+  const secret = identitySecret(snapshot.cluster, { ...identity, recorded });
+  actions.push({ kind: 'apply', object: withTlsDefault(secret, status.tlsDefault), owned: false });
   const probed = keepGuardProbes(children, status.members, snapshot);
   const spared = spareTaintedNodes(probed, { members: status.members, guards: snapshot.guards ?? [] });
   // storage-service.ts applies these.

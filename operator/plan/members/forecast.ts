@@ -8,7 +8,8 @@ import { parseBytes } from '../../api/quantity.ts';
 import { drivesPerNode } from '../../api/rules.ts';
 import type { ClusterStatus } from '../../api/status.ts';
 import { possibleCodings } from '../../desired/layout.ts';
-import { desiredS3Tls } from '../../desired/s3-tls-mode.ts';
+import { desiredS3Tls, resolveTls, type TlsDefaults, withTlsDefaults } from '../../desired/tls-mode.ts';
+import { remedyForTls } from '../health/rdma-clients.ts';
 import { advertisedDevices, type Placement } from './advertised-devices.ts';
 import { chooseRdma } from './rdma.ts';
 
@@ -28,8 +29,8 @@ type Known = {
   readonly rdma?: ClusterStatus['rdma'];
   /** Undefined if the Nodes cannot be read. */
   readonly placement?: Placement | undefined;
-  /** Whether S3 has TLS although the spec names no certificate. */
-  readonly hasDefaultTls?: boolean;
+  /** Absent for a new cluster. */
+  readonly tls?: TlsDefaults;
 };
 
 type Nics = {
@@ -49,21 +50,17 @@ export function forecast(cluster: OpenLakeCluster, known: Known): Forecast {
   const added = spec.pools.filter((pool) => known.layout.pools.every(({ name }) => name !== pool.name));
   const pools = spec.pools.map((pool) => ({ pool, nics: nicsOf(spec, pool, added.includes(pool) ? {} : known) }));
   const sets = [...known.layout.sets, ...added.flatMap((pool) => possibleCodings(pool).slice(0, 1))];
-  // For a new cluster, the default depends on whether cert-manager is installed.
-  const paths = pathsOf(cluster, { pools, hasDefaultTls: known.hasDefaultTls ?? true });
+  const paths = pathsOf(withTlsDefaults(cluster, known.tls ?? { tlsDefault: 'Require' }), pools);
   return { paths: { ...paths, network: networkOf(spec) }, memory: memoryOf(spec, pools, sets) };
 }
 
 /** For a local cluster, whose nodes see all devices of the machine. */
 export function localPaths(cluster: OpenLakeCluster): Forecast['paths'] {
   const pools = cluster.spec.pools.map((pool) => ({ pool, nics: { count: 1, condition: 'if this machine has an RDMA NIC' } }));
-  return { ...pathsOf(cluster, { pools, hasDefaultTls: false }), network: { path: 'TCP uses loopback addresses' } };
+  return { ...pathsOf(cluster, pools), network: { path: 'TCP uses loopback addresses' } };
 }
 
-function pathsOf(
-  cluster: OpenLakeCluster,
-  { pools, hasDefaultTls }: { readonly pools: readonly PoolNics[]; readonly hasDefaultTls: boolean },
-): Omit<Forecast['paths'], 'network'> {
+function pathsOf(cluster: OpenLakeCluster, pools: readonly PoolNics[]): Omit<Forecast['paths'], 'network'> {
   const { spec } = cluster;
   const without = pools.filter(({ nics }) => nics.count === 0 || nics.isAbsent === true).map(({ pool }) => pool.name);
   const conditions = [
@@ -77,7 +74,7 @@ function pathsOf(
   const rdma = (name: string): string => [name, ...conditions].join(', ');
   return {
     betweenNodes: { ...betweenNodes(spec, obstacle, rdma), ...(missing.length > 0 && { warning }) },
-    rdmaClients: obstacle === undefined ? rdmaClients(cluster, { hasDefaultTls }, rdma) : slow('direct transfers or HTTP', obstacle),
+    rdmaClients: obstacle === undefined ? rdmaClients(cluster, rdma) : slow('direct transfers or HTTP', obstacle),
     directTransfers: { path: 'TCP, for Python clients that reach the S3 port of every node' },
   };
 }
@@ -117,7 +114,7 @@ function obstacleOf(
 }
 
 function betweenNodes({ network, tls }: ClusterSpec, obstacle: Obstacle | undefined, rdma: (name: string) => string): Path {
-  const hasTls = tls.peer.mode !== 'Disabled';
+  const hasTls = resolveTls(tls).peer.mode !== 'Disabled';
   const tcp = hasTls ? 'TCP with mTLS' : 'TCP';
   const fast = hasTls ? 'encrypted RDMA' : 'RDMA';
   const isEmulated = network.rdma !== 'Off' && network.rdmaLinks === 'Always';
@@ -127,22 +124,17 @@ function betweenNodes({ network, tls }: ClusterSpec, obstacle: Obstacle | undefi
   return { path: isEmulated && path !== fast ? `${path}; otherwise emulated over TCP` : path };
 }
 
-function rdmaClients(
-  cluster: OpenLakeCluster,
-  { hasDefaultTls }: { readonly hasDefaultTls: boolean },
-  rdma: (name: string) => string,
-): Path {
+function rdmaClients(cluster: OpenLakeCluster, rdma: (name: string) => string): Path {
   const { rdmaClientNetworks: networks, rdmaClientNetworksTrusted: isTrusted = false } = cluster.spec.network;
   const fast = rdma(networks === undefined ? 'RDMA' : `RDMA from ${networks.join(', ')}`);
-  const tls = desiredS3Tls(cluster, hasDefaultTls);
+  const tls = desiredS3Tls(cluster);
   if (tls.kind === 'off') return { path: fast };
   if (isTrusted) {
     const wide = networks?.find(hasHostBits);
     const warning = `spec.network.rdmaClientNetworks has ${wide}, whose address is longer than its prefix: check that you trust the whole range`;
     return { path: `${fast}; not encrypted`, ...(wide !== undefined && { warning }) };
   }
-  const fields = `${networks === undefined ? 'spec.network.rdmaClientNetworks, and ' : ''}spec.network.rdmaClientNetworksTrusted to true`;
-  const remedy = `if object data may cross the RDMA network unencrypted, set ${fields}`;
+  const remedy = remedyForTls(cluster.spec.network);
   if (tls.isRequired) return slow('direct transfers or HTTPS', { because: 'TLS is required and RDMA is not encrypted', remedy });
   return { path: `${fast}; with an HTTPS endpoint, direct transfers or HTTPS`, remedy };
 }

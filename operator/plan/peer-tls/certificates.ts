@@ -1,5 +1,5 @@
 /**
- * Reads and validates the mTLS certificates from the Secrets that the resource references.
+ * Reads and validates the mTLS certificates from their Secrets.
  *
  * Every pass validates them before any node receives them, so a renewed certificate is distributed automatically and an unusable one never
  * is. Messages never contain a key.
@@ -15,6 +15,7 @@ import {
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { Reason } from '../../api/reasons.ts';
 import { defaultPeerName, type PeerTlsSettings } from '../../desired/peer-tls.ts';
+import { desiredPeerSecret } from '../../desired/tls-mode.ts';
 import { checkValidity } from '../certificate-validity.ts';
 import { type Finding, no, yes } from '../conditions.ts';
 import { missingSecret, together } from '../missing-secret.ts';
@@ -35,15 +36,16 @@ export function planCertificates(
   from: Pick<Snapshot, 'secrets' | 'nowMs'> & { readonly memberIds: readonly number[]; readonly appliedName: string | undefined },
 ): CertificatesPlan {
   const { namespace } = cluster.metadata;
-  const { mode, secretRef, caSecretRef, name = defaultPeerName(cluster) } = cluster.spec.tls.peer;
-  if (mode === 'Disabled' || secretRef === undefined) return { kind: 'off', finding: yes('CertificatesNotAsked') };
-  const caRef = caSecretRef ?? { name: secretRef.name, key: CA_KEY };
+  const { caSecretRef, name = defaultPeerName(cluster) } = cluster.spec.tls.peer;
+  const secretName = desiredPeerSecret(cluster);
+  if (secretName === undefined) return { kind: 'off', finding: yes('CertificatesNotAsked') };
+  const caRef = caSecretRef ?? { name: secretName, key: CA_KEY };
   const places = {
-    certificate: { name: secretRef.name, key: CERTIFICATE },
-    key: { name: secretRef.name, key: KEY },
+    certificate: { name: secretName, key: CERTIFICATE },
+    key: { name: secretName, key: KEY },
     ca: caRef,
   };
-  const missing = [...new Set([secretRef.name, caRef.name])].filter((wanted) => from.secrets.every((secret) => secret.name !== wanted));
+  const missing = [...new Set([secretName, caRef.name])].filter((wanted) => from.secrets.every((secret) => secret.name !== wanted));
   const absence = together(
     missing.map((one) => missingSecret('CertificateMissing', { name: one, message: `Secret ${namespace}/${one} does not exist` })),
   );
@@ -75,7 +77,7 @@ export function planCertificates(
     return wrong('CertificateInvalid', `${messages.join('; ')}${changing}`);
   }
   const known = rewriteCertificates(parts);
-  const title = `Secret ${namespace}/${secretRef.name}: the certificate in key ${CERTIFICATE}`;
+  const title = `Secret ${namespace}/${secretName}: the certificate in key ${CERTIFICATE}`;
   const finding = checkValidity(known.certificate, { nowMs: from.nowMs, title });
   return finding.status === true ? { kind: 'known', finding, parts: known, name } : { kind: 'wrong', finding };
 }

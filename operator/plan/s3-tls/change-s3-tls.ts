@@ -2,19 +2,19 @@
  * The step for S3 TLS: validates the certificate and applies the next step toward the spec.
  *
  * Nodes load a changed configuration at different times. The admin API uses the same certificate, and once TLS is required the operator
- * must not send its token in plaintext. Nodes therefore accept TLS first and require it once all of them do; disabling works in reverse.
+ * must not send its token in plaintext. Running nodes therefore accept TLS first and require it once all of them do; disabling works in reverse.
  */
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { S3TlsSettings } from '../../desired/s3-tls.ts';
-import { type DesiredS3Tls, desiredS3Tls } from '../../desired/s3-tls-mode.ts';
-import { certificateEnd } from '../certificate-validity.ts';
+import { type DesiredS3Tls, desiredS3Tls } from '../../desired/tls-mode.ts';
+import { certificateEnd, withIssuerFinding } from '../certificate-validity.ts';
 import { type Finding, yes } from '../conditions.ts';
 import type { Draft } from '../draft.ts';
 import { nameMembers } from '../health/member-names.ts';
 import { usesNewest } from '../health/newest-config.ts';
 import { together } from '../missing-secret.ts';
 import { findS3Certificate, type S3CertificatePlan } from './find-certificate.ts';
-import { decideSource, requestCertificate } from './request-certificate.ts';
+import { requestCertificate, usesCertManager } from './request-certificate.ts';
 
 export type S3TlsPlan = { readonly settings: S3TlsSettings | undefined };
 
@@ -25,19 +25,20 @@ const steps = {
 } as const;
 
 /** The settings to apply; undefined if nodes must not start until a certificate is corrected. */
-export function changeS3Tls(draft: Draft, resource: OpenLakeCluster): S3TlsPlan | undefined {
+export function changeS3Tls(draft: Draft, resource: OpenLakeCluster, issued?: Finding): S3TlsPlan | undefined {
   const { findings, snapshot, status } = draft;
-  status.s3Certificate = decideSource(draft, resource);
-  const desired = desiredS3Tls(resource, status.s3Certificate === 'CertManager');
+  const desired = desiredS3Tls(resource);
   const before = snapshot.applied?.s3Tls;
   const found = findS3Certificate(desired, { ...snapshot, namespace: snapshot.cluster.namespace });
-  const certificate = desired.kind === 'on' && desired.isRequested ? requestCertificate(draft, { resource, desired, found }) : found;
+  const isRequested = desired.kind === 'on' && usesCertManager(draft, resource);
+  const certificate = isRequested ? requestCertificate(draft, { resource, found }) : withIssuerFinding(found, issued);
   findings.CertificatesValid = worse(findings.CertificatesValid, certificate.finding);
-  // A cluster that specifies TLS never starts without it, and nodes that may be using TLS are never downgraded.
-  const isAwaited = desired.kind === 'on' && !desired.isDefault && certificate.kind === 'wrong';
-  if (isAwaited && snapshot.applied === undefined) return undefined;
+  // A cluster with TLS never starts without it, and nodes that may be using TLS are never downgraded.
+  if (certificate.kind === 'wrong' && snapshot.applied === undefined) return undefined;
   const waiting = whyNotInUse(draft);
-  const settings = nextSettings(before, { desired, certificate, isInUse: waiting === undefined });
+  // Without a configuration, either no node runs, or the status says what the lost one had.
+  const needsNoSteps = snapshot.applied === undefined && (snapshot.pods.length === 0 || status.isS3Private);
+  const settings = nextSettings(before, { desired, certificate, isInUse: waiting === undefined, needsNoSteps });
   const isGoal = (desired.kind === 'on' && !desired.isRequired) || certificate.kind === 'wrong';
   reportProgress(draft, { settings, isGoal, waiting });
   const shown = resource.spec.paused ? before : settings;
@@ -69,14 +70,19 @@ function reportProgress(
 
 function nextSettings(
   before: S3TlsSettings | undefined,
-  to: { readonly desired: DesiredS3Tls; readonly certificate: S3CertificatePlan; readonly isInUse: boolean },
+  to: {
+    readonly desired: DesiredS3Tls;
+    readonly certificate: S3CertificatePlan;
+    readonly isInUse: boolean;
+    readonly needsNoSteps: boolean;
+  },
 ): S3TlsSettings | undefined {
-  const { desired, certificate, isInUse } = to;
+  const { desired, certificate, isInUse, needsNoSteps } = to;
   if (desired.kind === 'off') {
     if (before?.mode === 'require') return { ...before, mode: 'accept' };
     return isInUse ? undefined : before;
   }
-  const mayRequire = desired.isRequired && before !== undefined && (before.mode === 'require' || isInUse);
+  const mayRequire = desired.isRequired && (before === undefined ? needsNoSteps : before.mode === 'require' || isInUse);
   const next = mayRequire ? 'require' : 'accept';
   if (certificate.kind !== 'known') return before === undefined ? undefined : { ...before, mode: next };
   const { parts, caBundle } = certificate;

@@ -6,7 +6,7 @@
  */
 import { certificatesOf, rewriteChain } from '../../../node/tls/peer-certificates.ts';
 import { rewriteServerCertificate, type ServerCertificate, validateServerCertificate } from '../../../node/tls/server-certificate.ts';
-import type { DesiredS3Tls } from '../../desired/s3-tls-mode.ts';
+import type { DesiredS3Tls } from '../../desired/tls-mode.ts';
 import { checkValidity } from '../certificate-validity.ts';
 import { type Finding, no, yes } from '../conditions.ts';
 import { missingSecret } from '../missing-secret.ts';

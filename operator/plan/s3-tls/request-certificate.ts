@@ -1,28 +1,18 @@
-/**
- * Requests the S3 certificate from cert-manager if the resource references no Secret.
- *
- * A resource that does not specify TLS gets it only if the cluster is new and cert-manager is installed. That decision is recorded in the
- * status, so installing cert-manager later changes no cluster.
- */
+/** Requests the S3 certificate from cert-manager, if the resource names an issuer or cert-manager has issued the current one. */
 import type { OpenLakeCluster } from '../../api/cluster.ts';
-import type { ClusterStatus } from '../../api/status.ts';
+import { isOwnSecret } from '../../desired/ownership.ts';
 import { certificateRequest, REQUEST_LABEL } from '../../desired/s3-certificate.ts';
-import { type DesiredS3Tls, s3SecretName } from '../../desired/s3-tls-mode.ts';
+import { s3CaName, s3SecretName } from '../../desired/tls-mode.ts';
 import type { Draft } from '../draft.ts';
-import type { Snapshot } from '../snapshot.ts';
 import type { S3CertificatePlan } from './find-certificate.ts';
 
-/** `CertManager` if TLS is enabled by default for this cluster; otherwise undefined. */
-export function decideSource({ snapshot }: Draft, { spec }: OpenLakeCluster): ClusterStatus['s3Certificate'] {
-  const { cluster, applied, platform, pods, secrets } = snapshot;
-  if (cluster.status.s3Certificate !== undefined) return cluster.status.s3Certificate;
-  const { mode, secretRef, issuerRef } = spec.tls.s3;
-  if (mode !== 'Auto' || secretRef !== undefined || issuerRef !== undefined) return undefined;
-  const isNew = cluster.status.members === undefined && applied === undefined && pods.length === 0 && spec.adopt === undefined;
-  if (isNew) return platform?.hasCertManager === true ? 'CertManager' : undefined;
-  // If the status was lost: only a cluster that had decided so has this Secret and uses it.
-  const isLost = cluster.status.members === undefined && applied?.s3Tls !== undefined;
-  return isLost && isMadeByRequest(secrets, cluster.name) ? 'CertManager' : undefined;
+/** If cert-manager is removed, the operator goes on with its CA. */
+export function usesCertManager({ snapshot: { secrets, platform } }: Draft, { spec, metadata }: OpenLakeCluster): boolean {
+  const { secretRef, issuerRef } = spec.tls.s3;
+  if (secretRef !== undefined || issuerRef !== undefined) return issuerRef !== undefined;
+  const [secret, ca] = [s3SecretName(metadata), s3CaName(metadata)].map((wanted) => secrets.find(({ name }) => name === wanted));
+  const hasIssued = secret === undefined ? ca !== undefined && !isOwnSecret(ca) : secret.labels[REQUEST_LABEL] !== undefined;
+  return platform?.hasCertManager === true && hasIssued;
 }
 
 /**
@@ -31,28 +21,23 @@ export function decideSource({ snapshot }: Draft, { spec }: OpenLakeCluster): Cl
  */
 export function requestCertificate(
   { snapshot, actions, status }: Draft,
-  from: {
-    readonly resource: OpenLakeCluster;
-    readonly desired: Extract<DesiredS3Tls, { kind: 'on' }>;
-    readonly found: S3CertificatePlan;
-  },
+  { resource, found }: { readonly resource: OpenLakeCluster; readonly found: S3CertificatePlan },
 ): S3CertificatePlan {
-  const { resource, desired, found } = from;
   const { cluster, platform, secrets } = snapshot;
-  const title = `Secret ${cluster.namespace}/${desired.secretName}`;
-  const secret = secrets.find(({ name }) => name === desired.secretName);
-  if (secret !== undefined && !isMadeByRequest(secrets, cluster.name)) {
+  const title = `Secret ${cluster.namespace}/${s3SecretName(cluster)}`;
+  const secret = secrets.find(({ name }) => name === s3SecretName(cluster));
+  if (secret !== undefined && secret.labels[REQUEST_LABEL] === undefined && !isOwnSecret(secret)) {
     const message = `${title} exists and was not requested by this resource: rename or delete it, or reference it in spec.tls.s3.secretRef`;
     return { kind: 'wrong', finding: { status: false, reason: 'CertificateInvalid', message } };
   }
   if (platform?.hasCertManager !== true) {
-    if (secret !== undefined) return found;
-    const message = 'spec.tls.s3.secretRef is not set, and cert-manager, which could issue a certificate, is not installed';
+    if (secret?.labels[REQUEST_LABEL] !== undefined) return found;
+    const message = 'spec.tls.s3.issuerRef is set, but cert-manager is not installed';
     return { kind: 'wrong', finding: { status: false, reason: 'CertificateMissing', message } };
   }
   const members = status.members.map(({ member }) => member);
-  // Members are chosen in the first pass. Where nothing waits for the certificate, it is asked for once, with their names.
-  if (members.length > 0 || (!desired.isDefault && found.kind !== 'known')) {
+  // Without members, as after the loss of the status, the request would drop their names.
+  if (members.length > 0 || found.kind !== 'known') {
     const { hash, objects } = certificateRequest(resource, members);
     const isSettled = secret?.labels[REQUEST_LABEL] === hash && found.finding.reason === 'CertificatesFound';
     if (!isSettled || snapshot.isRequestOrphaned === true) actions.push({ kind: 'try-apply', objects, reason: 'CertificateNotRequested' });
@@ -60,8 +45,4 @@ export function requestCertificate(
   if (secret !== undefined) return found;
   const message = `waiting for cert-manager to issue ${title}: kubectl -n ${cluster.namespace} describe certificate ${cluster.name}-s3`;
   return { kind: 'wrong', finding: { status: 'Unknown', reason: 'CertificateRequested', message } };
-}
-
-function isMadeByRequest(secrets: Snapshot['secrets'], cluster: string): boolean {
-  return secrets.find(({ name }) => name === s3SecretName({ name: cluster }))?.labels[REQUEST_LABEL] !== undefined;
 }

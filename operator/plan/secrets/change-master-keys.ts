@@ -10,6 +10,7 @@ import type { Draft } from '../draft.ts';
 import { nameMembers } from '../health/member-names.ts';
 import type { ObservedMember } from '../health/members.ts';
 import { planStoredKeys } from './master-keys.ts';
+import { withTlsDefault } from './own-secret.ts';
 
 /** The master keys for the nodes' configuration; undefined until an administrator restores a lost one. */
 export function changeMasterKeys(
@@ -38,7 +39,7 @@ export function changeMasterKeys(
     return undefined;
   }
   if (stored.missing.length > 0) {
-    for (const object of stored.missing) draft.actions.push({ kind: 'create', object });
+    for (const secret of stored.missing) draft.actions.push({ kind: 'create', object: withTlsDefault(secret, status.tlsDefault) });
     const names = stored.missing.map(({ metadata }) => metadata.name).join(', ');
     events.push({ type: 'Normal', reason: 'SecretsGenerated', message: `stored master keys for encryption at rest: ${names}` });
     draft.requeueAfterMs = 0;

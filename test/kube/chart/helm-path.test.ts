@@ -5,6 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { CreateBucketCommand, GetObjectCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
+import { PLAINTEXT } from '../../operator/sample-cluster.ts';
 import { helmMust, objectsOf, operatorChart, root } from '../helm.ts';
 import { allMembersServe, condition, startKubeCluster } from '../kube-cluster.ts';
 import { sharedControlPlane } from '../shared.ts';
@@ -30,7 +31,7 @@ test('Helm installs the operator, its pods run a cluster; upgrade and uninstall 
   assert.equal(operatorPods().length, 2);
   // The trial of docs/start.md, on nodes without any preparation.
   const [trial] = objectsOf(readFileSync(join(root, 'helm/examples/trial.yaml'), 'utf8'));
-  await cluster.apply(trial?.['spec'] as object);
+  await cluster.apply({ ...(trial?.['spec'] as object), tls: PLAINTEXT });
   await cluster.waitFor('all members to serve', allMembersServe);
 
   // The resource names no keys, so they were generated.

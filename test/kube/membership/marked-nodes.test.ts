@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { V1Pod, V1PodList } from '@kubernetes/client-node';
 import type { ClusterStatus } from '../../../operator/api/status.ts';
+import { PLAINTEXT } from '../../operator/sample-cluster.ts';
 import { GPU_AND_RDMA } from '../fake-node.ts';
 import { FOUR_NODE_POOLS } from '../four-nodes.ts';
 import { allMembersServe, condition, type KubeCluster, startKubeCluster } from '../kube-cluster.ts';
@@ -15,6 +16,7 @@ import type { VerifiedLoad } from '../verified-load.ts';
 
 const SPEC = {
   version: '0.6.0',
+  tls: PLAINTEXT,
   pools: FOUR_NODE_POOLS,
   io: { memory: '128Mi', cores: 1 },
   update: { minReadySeconds: 0 },

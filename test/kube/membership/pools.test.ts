@@ -11,6 +11,7 @@ import type { OpenLakeCluster } from '../../../operator/api/cluster.ts';
 import { identitySecretName } from '../../../operator/desired/names.ts';
 import type { Finished } from '../../cluster/cluster.ts';
 import { blocksOf, commandsOf, inlineCommand } from '../../cluster/users-page.ts';
+import { PLAINTEXT } from '../../operator/sample-cluster.ts';
 import { GPU_AND_RDMA } from '../fake-node.ts';
 import { FOUR_NODE_POOLS } from '../four-nodes.ts';
 import { allMembersServe, condition, type KubeCluster, startKubeCluster } from '../kube-cluster.ts';
@@ -20,7 +21,7 @@ import type { VerifiedLoad } from '../verified-load.ts';
 
 const PAGE = 'docs/operating/pools.md';
 const RECOVERY_PAGE = 'docs/operating/recovery.md';
-const SPEC = { version: '0.6.1', io: { memory: '128Mi', cores: 1 }, update: { minReadySeconds: 0 } };
+const SPEC = { version: '0.6.1', tls: PLAINTEXT, io: { memory: '128Mi', cores: 1 }, update: { minReadySeconds: 0 } };
 const [OLD = {}] = FOUR_NODE_POOLS;
 const NEW = { ...OLD, name: 'p1', nodes: { count: 3 }, erasure: { setSize: 3, parity: 1 } };
 const LEAVING = { ...OLD, decommission: true };

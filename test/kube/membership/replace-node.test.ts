@@ -10,6 +10,7 @@ import { parse } from 'yaml';
 import type { ClusterStatus } from '../../../operator/api/status.ts';
 import type { Finished } from '../../cluster/cluster.ts';
 import { blocksOf, commandsOf } from '../../cluster/users-page.ts';
+import { PLAINTEXT } from '../../operator/sample-cluster.ts';
 import { createNode, type FakeNode, GPU_AND_RDMA } from '../fake-node.ts';
 import { FOUR_NODE_POOLS } from '../four-nodes.ts';
 import { allMembersServe, condition, type KubeCluster, startKubeCluster } from '../kube-cluster.ts';
@@ -19,7 +20,13 @@ import type { VerifiedLoad } from '../verified-load.ts';
 
 const PAGE = 'docs/operating/replace-node.md';
 const DRIVE = '/mnt/openlake/d0';
-const SPEC = { version: '0.6.1', pools: FOUR_NODE_POOLS, io: { memory: '128Mi', cores: 1 }, update: { minReadySeconds: 0 } };
+const SPEC = {
+  version: '0.6.1',
+  tls: PLAINTEXT,
+  pools: FOUR_NODE_POOLS,
+  io: { memory: '128Mi', cores: 1 },
+  update: { minReadySeconds: 0 },
+};
 
 let cluster: KubeCluster;
 let load: VerifiedLoad;

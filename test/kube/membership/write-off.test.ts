@@ -8,6 +8,7 @@ import type { ClusterStatus } from '../../../operator/api/status.ts';
 import type { Finished } from '../../cluster/cluster.ts';
 import { rawClient } from '../../cluster/signed-request.ts';
 import { blocksOf } from '../../cluster/users-page.ts';
+import { PLAINTEXT } from '../../operator/sample-cluster.ts';
 import { waitUntil } from '../../support/wait.ts';
 import { GPU_AND_RDMA } from '../fake-node.ts';
 import { FOUR_NODE_POOLS } from '../four-nodes.ts';
@@ -19,7 +20,7 @@ import { root, sharedControlPlane } from '../shared.ts';
 const KEYS = Array.from({ length: 30 }, (_, number) => `key-${number}`);
 /** Set 0 is on members 0 to 2, and set 1 on members 3 to 5. */
 const POOLS = ['p0', 'p1'].map((name) => ({ ...FOUR_NODE_POOLS[0], name, nodes: { count: 3 }, erasure: { setSize: 3, parity: 1 } }));
-const SPEC = { version: '0.6.1', pools: POOLS, io: { memory: '128Mi', cores: 1 }, update: { minReadySeconds: 0 } };
+const SPEC = { version: '0.6.1', tls: PLAINTEXT, pools: POOLS, io: { memory: '128Mi', cores: 1 }, update: { minReadySeconds: 0 } };
 const isRedundant = (status: ClusterStatus): boolean => allMembersServe(status) && status.setsHealthy === '2/2';
 const [nameObjects = '', apply = ''] = blocksOf('Write off a lost set', 'docs/operating/recovery.md');
 

@@ -11,6 +11,7 @@ import { CreateBucketCommand, S3Client } from '@aws-sdk/client-s3';
 import { loadAllYaml } from '@kubernetes/client-node';
 import type { SetsView } from '../../../node/admin/schemas.ts';
 import type { ClusterStatus } from '../../../operator/api/status.ts';
+import { PLAINTEXT } from '../../operator/sample-cluster.ts';
 import { defineCertificates, forgetCertificates, renewCertificate, startCertManager } from '../cert-manager.ts';
 import { FOUR_NODE_POOLS, startFourNodes } from '../four-nodes.ts';
 import { allMembersServe, type Credentials, condition, type KubeCluster, storagePodUids } from '../kube-cluster.ts';
@@ -37,7 +38,7 @@ function spec(mode: Mode): object {
     version: '0.6.0',
     pools: FOUR_NODE_POOLS,
     io: { memory: '128Mi', cores: 2 },
-    tls: { peer: { mode, secretRef: { name: SECRET } } },
+    tls: { ...PLAINTEXT, peer: { mode, secretRef: { name: SECRET } } },
   };
 }
 

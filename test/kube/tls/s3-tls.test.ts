@@ -75,7 +75,7 @@ describe('TLS with S3 clients', () => {
       version: '0.6.0',
       pools: FOUR_NODE_POOLS,
       io: { memory: '128Mi', cores: 2 },
-      tls: { s3: { mode: 'Require', secretRef: { name: 'lake-s3' } } },
+      tls: { peer: { mode: 'Disabled' }, s3: { mode: 'Require', secretRef: { name: 'lake-s3' } } },
     });
     const waiting = await cluster.waitFor(
       'the missing Secret to be reported',

@@ -163,9 +163,9 @@ const broken: readonly (readonly [string, Parameters<typeof sampleDocument>[0], 
     'spec.pod.env = "NODE_NAME": expected a variable other than NODE_NAME, which is reserved',
   ],
   [
-    'TLS needs a certificate',
-    ({ spec }) => Object.assign(spec, { tls: { peer: { mode: 'Require' } } }),
-    "spec.tls.peer.secretRef is missing: expected secretRef with the name of the certificate's Secret if mode is Accept or Require",
+    'a name for peers needs a certificate',
+    ({ spec }) => Object.assign(spec, { tls: { peer: { mode: 'Require', name: 'a' } } }),
+    "spec.tls.peer.secretRef is missing: expected secretRef with the name of the certificate's Secret if caSecretRef or name is set",
   ],
   [
     'names of certificates',

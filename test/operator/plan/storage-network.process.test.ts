@@ -8,7 +8,7 @@ import { planPass } from '../../../operator/plan/pass.ts';
 import type { Snapshot } from '../../../operator/plan/snapshot.ts';
 import { CertificateAuthority } from '../../certificates.ts';
 import { scratchFolder } from '../../node/scratch-folder.ts';
-import { sampleSecrets } from '../sample-cluster.ts';
+import { PLAINTEXT, sampleSecrets } from '../sample-cluster.ts';
 import { carryOut, configHashes, revisionsOf, runningSnapshot } from '../sample-snapshot.ts';
 import { filesOf, withFields } from './pass-views.ts';
 
@@ -80,7 +80,10 @@ test('its objects stay while it is named, and are deleted afterwards', () => {
 
 test('the certificate gets the name and the addresses, and the Service appears once all nodes have loaded it', () => {
   const ca = new CertificateAuthority(scratchFolder('openlake-storage-network-'), 'ca');
-  const reported = reporting(withFields(named, { tls: { s3: { mode: 'Require' } } }), onStorage);
+  const reported = reporting(
+    withFields(named, { tls: { ...PLAINTEXT, s3: { mode: 'Require', issuerRef: { name: 'company' } } } }),
+    onStorage,
+  );
   const platform = { prefersSameNode: true, priorityClass: undefined, hasCertManager: true };
   const secured = (names: string): Snapshot => ({
     ...carryOut(reported, planPass(reporting(named, onStorage))),

@@ -26,7 +26,7 @@ function forecastFor(cluster: OpenLakeCluster, known: object = {}): Forecast {
   const sets = cluster.spec.pools.flatMap((pool) => possibleCodings(pool).slice(0, 1));
   return forecast(cluster, {
     layout: { sets, pools: cluster.spec.pools },
-    hasDefaultTls: false,
+    tls: {},
     ...advertising([...RAILS, 'rdma/a']),
     ...known,
   });
@@ -55,6 +55,11 @@ for (const [name, fields, betweenNodes, clients] of cases) {
     assert.match(Object.values(paths.rdmaClients).join(': '), clients);
   });
 }
+
+test('a new cluster has TLS unless its resource says otherwise', () => {
+  const { paths } = forecastFor(sample({ ...NICS, tls: {} }), { tls: undefined });
+  assert.deepEqual([paths.betweenNodes.path, paths.rdmaClients.path.includes('TLS is required')], ['encrypted RDMA', true]);
+});
 
 test('what only the machines can tell is a condition, until they are known', () => {
   const auto = sample({ transport: { rdma: { resource: 'Auto' } } }, { nodes: { count: 4 } });

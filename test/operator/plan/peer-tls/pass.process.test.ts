@@ -10,14 +10,14 @@ import { planPass } from '../../../../operator/plan/pass.ts';
 import type { ObservedSecret, Snapshot } from '../../../../operator/plan/snapshot.ts';
 import { CertificateAuthority } from '../../../certificates.ts';
 import { scratchFolder } from '../../../node/scratch-folder.ts';
-import { wholeConfigs } from '../../sample-cluster.ts';
+import { PLAINTEXT, wholeConfigs } from '../../sample-cluster.ts';
 import { answersOf, carryOut, configHashes, freshSnapshot, revisionsOf, runningSnapshot } from '../../sample-snapshot.ts';
 import { conditionText, filesOf, withFields } from '../pass-views.ts';
 
 const folder = scratchFolder('openlake-passes-');
 const ours = new CertificateAuthority(folder, 'ours');
 
-const ask = (mode: string): object => ({ tls: { peer: { mode, secretRef: { name: 'lake-tls' } } } });
+const ask = (mode: string): object => ({ tls: { ...PLAINTEXT, peer: { mode, secretRef: { name: 'lake-tls' } } } });
 const certify = (): ObservedSecret => {
   const { certificate, key } = ours.issue({ names: 'DNS:sample-nodes.ns.svc' });
   return { name: 'lake-tls', labels: {}, data: { 'tls.crt': certificate, 'tls.key': key, 'ca.crt': ours.pem } };

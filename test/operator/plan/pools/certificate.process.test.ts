@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CertificateAuthority } from '../../../certificates.ts';
 import { scratchFolder } from '../../../node/scratch-folder.ts';
+import { PLAINTEXT } from '../../sample-cluster.ts';
 import { condition, message, withSpec } from '../pass-views.ts';
 import { GrowingFleet } from './growing-fleet.ts';
 
@@ -18,7 +19,7 @@ test('a pool stays Pending until the certificate names its members, and the clus
     fleet.run();
   };
   const peer = { mode: 'Accept', secretRef: { name: 'lake-tls' }, name: 'node-{id}.a' };
-  fleet.snapshot = withSpec(fleet.snapshot, (spec) => Object.assign(spec, { tls: { peer } }));
+  fleet.snapshot = withSpec(fleet.snapshot, (spec) => Object.assign(spec, { tls: { ...PLAINTEXT, peer } }));
   issue(4);
   fleet.setPools({}, { name: 'p1' });
   fleet.run();

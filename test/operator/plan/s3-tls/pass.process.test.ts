@@ -9,13 +9,14 @@ import { planPass } from '../../../../operator/plan/pass.ts';
 import type { ObservedAnswer, ObservedSecret, Snapshot } from '../../../../operator/plan/snapshot.ts';
 import { CertificateAuthority } from '../../../certificates.ts';
 import { scratchFolder } from '../../../node/scratch-folder.ts';
+import { PLAINTEXT } from '../../sample-cluster.ts';
 import { answersOf, carryOut, configHashes, freshSnapshot, revisionsOf, runningSnapshot } from '../../sample-snapshot.ts';
 import { conditionText, filesOf, withFields } from '../pass-views.ts';
 
 const folder = scratchFolder('openlake-s3-passes-');
 const ours = new CertificateAuthority(folder, 'ours');
 
-const ask = (mode: string): object => ({ tls: { s3: { mode, secretRef: { name: 'lake-s3' } } } });
+const ask = (mode: string): object => ({ tls: { ...PLAINTEXT, s3: { mode, secretRef: { name: 'lake-s3' } } } });
 const certify = (): ObservedSecret => {
   const { certificate, key } = ours.issue({ names: 'DNS:s3.example.com' });
   return { name: 'lake-s3', labels: {}, data: { 'tls.crt': certificate, 'tls.key': key } };
@@ -160,13 +161,13 @@ test('a new cluster that asks for TLS waits for its Secret', () => {
   assert.ok(waiting.actions.every((action) => action.kind !== 'apply'));
   snapshot = withSecret(snapshot, certify());
   for (let turn = 0; turn < 3; turn += 1) snapshot = carryOut(snapshot, planPass(snapshot));
-  assert.equal(tableOf(planPass(snapshot))?.mode, 'accept');
+  assert.equal(tableOf(planPass(snapshot))?.mode, 'require');
 });
 
 test('under Accept, clients are sent to https:// on request, from when all nodes accept it until the request ends', () => {
   const s3 = { mode: 'Accept', endpointScheme: 'HTTPS', secretRef: { name: 'lake-s3' } };
   const plain = runningSnapshot();
-  let snapshot = withSecret(withFields(carried(plain, planPass(plain), { read: true }), { tls: { s3 } }), certify());
+  let snapshot = withSecret(withFields(carried(plain, planPass(plain), { read: true }), { tls: { ...PLAINTEXT, s3 } }), certify());
   /** Carries out a pass, and returns the schemes that it gives for S3 and for the admin port. */
   const step = (nodes: { readonly read: boolean }): string => {
     const pass = planPass(snapshot);
@@ -180,6 +181,6 @@ test('under Accept, clients are sent to https:// on request, from when all nodes
   assert.deepEqual([step({ read: true }), step({ read: true })], ['https http', 'https https']);
   snapshot = withFields(snapshot, ask('Accept'));
   assert.equal(step({ read: true }), 'http http');
-  snapshot = withFields(snapshot, { tls: { s3: { ...s3, mode: 'Disabled' } } });
+  snapshot = withFields(snapshot, { tls: { ...PLAINTEXT, s3: { ...s3, mode: 'Disabled' } } });
   assert.equal(step({ read: true }), 'http http');
 });
