@@ -26,6 +26,13 @@ const WAIT = 'Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0)';
 /** Autoscalers ignore DaemonSet pods, and would remove a node that has no job, together with its drives. */
 const NO_SCALE_DOWN = { 'karpenter.sh/do-not-disrupt': 'true', 'cluster-autoscaler.kubernetes.io/safe-to-evict': 'false' } as const;
 
+/** With one of these labels, CoreWeave or Cluster API deletes a node without waiting for the pod. Guards do not inherit them. */
+const NOT_AWAITED: readonly string[] = [
+  'qos.coreweave.cloud/interruptable',
+  'qos.coreweave.com/graceful-interruptible',
+  'cluster.x-k8s.io/drain',
+];
+
 /** With both limits, which a ResourceQuota can require. */
 const REQUESTS = { cpu: '1m', memory: '48Mi' } as const;
 const LIMITS = { cpu: '100m', memory: '96Mi' } as const;
@@ -56,6 +63,7 @@ function guardOf(
   const members = input.members.filter(({ id }) => group.members.includes(id));
   const metadata = childMetadata(cluster, guardName(cluster, groupName));
   const labels = guardLabels(cluster, groupName);
+  const inherited = Object.fromEntries(Object.entries(pod.labels ?? {}).filter(([key]) => !NOT_AWAITED.includes(key)));
   return {
     deployment: {
       apiVersion: 'apps/v1',
@@ -67,7 +75,7 @@ function guardOf(
         // No surge, because every node already has a guard. One at a time, because a pending pod can be evicted regardless of its budget.
         strategy: { type: 'RollingUpdate', rollingUpdate: { maxSurge: 0, maxUnavailable: 1 } },
         template: {
-          metadata: { labels: { ...pod.labels, ...given?.labels, ...labels }, annotations: { ...NO_SCALE_DOWN, ...given?.annotations } },
+          metadata: { labels: { ...inherited, ...given?.labels, ...labels }, annotations: { ...NO_SCALE_DOWN, ...given?.annotations } },
           spec: guardPod(input, members),
         },
       },

@@ -53,6 +53,15 @@ test('only the addresses and interfaces of this network namespace count, also wi
   assert.deepEqual(readDevices(root, ofHost)[0]?.interfaces, ['eth0']);
 });
 
+test('the addresses of an interface come from the operating system', (t) => {
+  const root = writeTree(t, {
+    ...nicFiles([{ gbps: 400 }]),
+    ...roceAddress(0, { entry: 1, name: 'lo', address: '10.9.0.2' }),
+    ...roceAddress(0, { entry: 2, name: 'lo', address: '127.0.0.1' }),
+  });
+  assert.deepEqual(addressesIn(root), ['mlx5_0/1 lo 127.0.0.1']);
+});
+
 const ADDRESSES: Readonly<Record<string, readonly string[]>> = {
   'ib0.8001': ['10.8.0.7'],
   ib1: ['fe80::7', '10.9.0.7'],

@@ -51,6 +51,16 @@ test('guard pods are never taken for storage nodes', () => {
   }
 });
 
+test('guards inherit no label with which a platform would not wait for them', () => {
+  const given = { team: 'storage', 'qos.coreweave.cloud/interruptable': 'true', 'cluster.x-k8s.io/drain': 'skip' };
+  const { guards } = childrenOf(({ spec }) => Object.assign(spec, { pod: { labels: given } }));
+  const labels = guards[0]?.deployment.spec?.template.metadata?.labels ?? {};
+  assert.deepEqual(
+    Object.keys(given).filter((key) => key in labels),
+    ['team'],
+  );
+});
+
 function budgetsOf(change: Change, disruption: object, nodes: number): unknown {
   const { guards } = childrenOf(
     (draft) => {
