@@ -33,16 +33,20 @@ function celCoversDrainTaint(): string {
   return `((!has(t.effect) || t.effect == 'NoSchedule') && (has(t.operator) && t.operator == 'Exists' ? ${byKey} : ${byValue}))`;
 }
 
+/** `isKept` is true for a toleration `t` that is accepted anyway. */
+function celHasNone(isKept: string): string {
+  const isHarmless = `self.spec.pod.tolerations.all(t, !${celCoversDrainTaint()} || ${isKept})`;
+  return `!self.spec.disruption.guard || !has(self.spec.pod.tolerations) || ${isHarmless}`;
+}
+
 /** Rules of the whole resource: for its creation, during which it has no status, and for updates. */
 export function tolerationValidations(): Json[] {
-  const unless = (isKept: string): string =>
-    `!self.spec.disruption.guard || !has(self.spec.pod.tolerations) || self.spec.pod.tolerations.all(t, !${celCoversDrainTaint()} || ${isKept})`;
   const exceptions = [
     'has(self.status) || has(self.spec.adopt)',
     'has(oldSelf.spec.pod.tolerations) && oldSelf.spec.pod.tolerations.exists(old, old == t)',
   ];
   return exceptions.map((isKept) => ({
-    rule: unless(isKept),
+    rule: celHasNone(isKept),
     message: `expected ${EXPECTED_TOLERATIONS}`,
     fieldPath: '.spec.pod.tolerations',
   }));

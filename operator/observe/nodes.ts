@@ -13,8 +13,6 @@ export function observeNode(node: V1Node): ObservedNode {
   const { name = '', labels = {}, annotations, deletionTimestamp } = node.metadata ?? {};
   const deleting = deletionTimestamp !== undefined;
   const operation = annotations?.[GKE_OPERATION];
-  const providerId = node.spec?.providerID;
-  const machineName = annotations?.[MACHINE_ANNOTATION];
   const resources = Object.entries(node.status?.allocatable ?? {})
     .filter(([, amount]) => !/^0+(\.0+)?[A-Za-z]*$/.test(amount))
     .map(([resource]) => resource);
@@ -24,8 +22,7 @@ export function observeNode(node: V1Node): ObservedNode {
     labels,
     resources: resources.toSorted(),
     taints: (node.spec?.taints ?? []).map(({ key, value, effect }) => ({ key, value, effect })),
-    ...(providerId !== undefined && { providerId }),
-    ...(machineName !== undefined && { machineName }),
+    ...originOf(node),
     ready,
     cordoned,
     ...(deleting && { deleting }),
@@ -39,6 +36,12 @@ export function observeNode(node: V1Node): ObservedNode {
       system: node.status?.nodeInfo?.operatingSystem ?? 'linux',
     }),
   };
+}
+
+function originOf({ spec, metadata }: V1Node): Pick<ObservedNode, 'providerId' | 'machineName'> {
+  const providerId = spec?.providerID;
+  const machineName = metadata?.annotations?.[MACHINE_ANNOTATION];
+  return { ...(providerId !== undefined && { providerId }), ...(machineName !== undefined && { machineName }) };
 }
 
 function whyUnfit(node: {

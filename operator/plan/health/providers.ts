@@ -28,7 +28,7 @@ const BARE_METAL_PREFIXES: readonly string[] = ['hcloud://bm-', 'talos://metal/'
 /** Nodes that are containers on a developer's machine. */
 const LOCAL: readonly string[] = ['docker', 'kind', 'kwok', 'minikube'];
 
-/** Distributions give their ID to any machine, and a hypervisor deletes none by itself. The empty scheme is that of a Node without an ID. */
+/** Distributions give their ID to any machine, and a hypervisor deletes none automatically. The empty scheme is that of a Node without an ID. */
 const UNMANAGED: readonly string[] = ['', 'k0s', 'k3s', 'rke2', 'harvester', 'nutanix', 'proxmox', 'vsphere'];
 
 /** Rancher has such a Machine for each host that an administrator has registered, and cannot delete the host. */

@@ -60,13 +60,14 @@ test('Spot instances need their own acknowledgement, and then come after nodes w
   assert.deepEqual(chosen(acknowledge(withSpot(5), 'GKE')), []);
 });
 
+const platforms = (providerID: string, machine?: string): string => {
+  const annotations = machine === undefined ? {} : { 'cluster.x-k8s.io/machine': machine };
+  return platformsOf(observeNode({ metadata: { annotations }, spec: { providerID } }))
+    .map(({ name }) => name)
+    .join();
+};
+
 test('clouds and Cluster API count without labels, and bare metal, kind and k3s do not', () => {
-  const platforms = (providerID: string, machine?: string): string => {
-    const annotations = machine === undefined ? {} : { 'cluster.x-k8s.io/machine': machine };
-    return platformsOf(observeNode({ metadata: { annotations }, spec: { providerID } }))
-      .map(({ name }) => name)
-      .join();
-  };
   const clouds = ['aws:///us-east-1a/i-1', 'gce://p/z/a', 'azure:///subscriptions/1', 'hcloud://1', 'ocid1.instance.oc1', 'new-cloud://a'];
   for (const id of clouds) assert.equal(platforms(id), 'Other', id);
   const servers = ['metal3://ns/a/b', 'baremetalhost:///ns/a', 'tinkerbell://ns/a', 'maas:///z/a', 'sidero://1', 'talos://metal/10.0.0.1'];
@@ -101,17 +102,18 @@ test('a cluster keeps its members without its status, and gets them back in thei
   }
 });
 
+const successor = (isOnGke: (index: number) => boolean, ask: (fleet: Fleet) => void): string => {
+  const fleet = new Fleet({ members: 4, spares: 2, setSize: 4, parity: 2 });
+  fleet.snapshot = withNodes(fleet.snapshot, (index) => (isOnGke(index) ? GKE : {}));
+  fleet.off.add('node-3');
+  ask(fleet);
+  fleet.run(DELAY_SECONDS + 100);
+  return fleet.member(3).nodeName;
+};
+const automate = (fleet: Fleet): void => fleet.automate();
+const request = (fleet: Fleet): void => fleet.request({ id: 3, incarnation: 1, nodeName: 'node-5' });
+
 test('a member is replaced on a platform that is not acknowledged, by a node outside it if there is one', () => {
-  const successor = (isOnGke: (index: number) => boolean, ask: (fleet: Fleet) => void): string => {
-    const fleet = new Fleet({ members: 4, spares: 2, setSize: 4, parity: 2 });
-    fleet.snapshot = withNodes(fleet.snapshot, (index) => (isOnGke(index) ? GKE : {}));
-    fleet.off.add('node-3');
-    ask(fleet);
-    fleet.run(DELAY_SECONDS + 100);
-    return fleet.member(3).nodeName;
-  };
-  const automate = (fleet: Fleet): void => fleet.automate();
-  const request = (fleet: Fleet): void => fleet.request({ id: 3, incarnation: 1, nodeName: 'node-5' });
   assert.deepEqual(
     [successor(() => true, automate), successor(() => true, request), successor((index) => index < 5, automate)],
     ['node-4', 'node-5', 'node-5'],
