@@ -104,7 +104,6 @@ NICs and nodes need. It counts one NIC for each RDMA resource, unless \`network.
     ];
     const rebalance = state === undefined ? [] : await describeMoves(cluster, { state, paths });
     const layout = decodeLayout(result.layout);
-    const bypass = state === undefined ? whyTolerationsAreRefused(chosen.cluster.spec) : undefined;
     const { annotations } = (source?.document as KubernetesObject | undefined)?.metadata ?? {};
     const conflicts = findConflicts(chosen.cluster.spec, annotations).map(describeProblem);
     const summary = {
@@ -118,11 +117,7 @@ NICs and nodes need. It counts one NIC for each RDMA resource, unless \`network.
       layout: result.layout,
       buckets: others.buckets.map(({ metadata, spec }) => ({ name: metadata.name, ...spec })),
       users: others.users.map(({ metadata, spec }) => ({ name: metadata.name, ...spec })),
-      warnings: [
-        ...result.warnings,
-        ...hostRequirements(chosen.cluster.spec),
-        ...(bypass === undefined ? [] : [`Kubernetes would reject this as a new resource: ${bypass}`]),
-      ],
+      warnings: [...result.warnings, ...hostRequirements(chosen.cluster.spec), ...warnOfTolerations(chosen.cluster, state)],
       notes: [...repairs, ...chosen.notes, ...notes, ...others.notes],
       ...(state === undefined && { onKubernetes: forecast(chosen.cluster, { layout: result.layout }) }),
     };
@@ -138,6 +133,12 @@ NICs and nodes need. It counts one NIC for each RDMA resource, unless \`network.
     return 0;
   },
 };
+
+/** A local cluster has no drains, so only the plan of a new resource mentions this. */
+function warnOfTolerations({ spec }: OpenLakeCluster, state: LocalState | undefined): readonly string[] {
+  const bypass = state === undefined ? whyTolerationsAreRefused(spec) : undefined;
+  return bypass === undefined ? [] : [`Kubernetes would reject this as a new resource: ${bypass}`];
+}
 
 /** The move that is in progress, and those that the resource asks for. */
 async function describeMoves(

@@ -28,6 +28,7 @@ const HARMLESS: readonly object[] = [
 ];
 
 const tolerating = (...tolerations: readonly object[]): object => ({ pod: { tolerations } });
+const documentOf = (own: object): object => ({ ...sampleDocument(({ spec }) => Object.assign(spec, own)), metadata: { name: 'lake' } });
 const specOf = (fields: object) => sampleCluster(({ spec }) => Object.assign(spec, fields)).spec;
 
 /** Whether a resource with these fields is accepted: as a new one, or in place of one with the `previous` fields. */
@@ -35,7 +36,6 @@ async function isAccepted(fields: object, previous?: object): Promise<boolean> {
   const plane = await sharedControlPlane();
   const namespace = await createNamespace(plane);
   const path = `/apis/openlake.dev/v1alpha1/namespaces/${namespace}/openlakeclusters`;
-  const documentOf = (own: object): object => ({ ...sampleDocument(({ spec }) => Object.assign(spec, own)), metadata: { name: 'lake' } });
   const stored = previous && (await plane.admin.must<{ readonly metadata: object }>('POST', path, { body: documentOf(previous) }));
   const { status, message } = await (stored === undefined
     ? plane.admin.request('POST', `${path}?dryRun=All`, { body: documentOf(fields) })

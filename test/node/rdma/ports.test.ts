@@ -40,6 +40,8 @@ test('RoCE ports have the addresses in their GID tables, if they are active and 
   assert.deepEqual(addressesIn(path.join(root, 'nothing')), []);
 });
 
+const ofHost: AddressesOf = (name) => (name === 'eth0' ? ['fd00::7'] : []);
+
 test('only the addresses and interfaces of this network namespace count, also with IPv6', (t) => {
   const [own, foreign] = ['fd00:0000:0000:0000:0000:0000:0000:0007', 'fd00:0000:0000:0000:0000:0000:0000:0009'];
   const root = writeTree(t, {
@@ -48,7 +50,6 @@ test('only the addresses and interfaces of this network namespace count, also wi
     ...roceAddress(0, { entry: 3, name: 'net1', address: '10.9.0.2' }),
     ...roceAddress(0, { entry: 4, name: 'eth0', address: foreign }),
   });
-  const ofHost: AddressesOf = (name) => (name === 'eth0' ? ['fd00::7'] : []);
   assert.deepEqual(addressesIn(root, ofHost), [`mlx5_0/1 eth0 ${own}`]);
   assert.deepEqual(readDevices(root, ofHost)[0]?.interfaces, ['eth0']);
 });
