@@ -9,7 +9,7 @@ import { watchEverywhere } from '../kube/namespaces-informer.ts';
 import { listObjects } from '../kube/patch.ts';
 import { createQueue, type WorkResult } from '../kube/queue.ts';
 import { resources } from '../kube/resources.ts';
-import { linkWarnings } from './bucket/end-settings.ts';
+import { retentionWarnings } from './bucket/end-settings.ts';
 import { releaseManaged } from './bucket/managed-settings.ts';
 import { digestOf, findCluster } from './find-cluster.ts';
 import { type Bucket, conditionOf, type Member, readMember, type User } from './members.ts';
@@ -157,7 +157,7 @@ function retain(bucket: Bucket, options: TenantOptions): void {
   const { cluster, connection } = findCluster(bucket.clusterKey, options);
   if (connection !== undefined) releaseManaged(connection.storage, bucket).catch((error: unknown) => options.onError(bucket.key, error));
   if (cluster === undefined) return;
-  for (const event of linkWarnings(bucket)) options.record(bucket.about, event);
+  for (const event of retentionWarnings(bucket)) options.record(bucket.about, event);
 }
 
 function stateOf({ resource: { kind }, namespace, status }: Member): TenantState {

@@ -34,7 +34,7 @@ export type RemotesPlan = {
 type Sources = {
   readonly secrets: readonly ObservedSecret[];
   readonly applied: readonly RemoteConfig[];
-  /** The cluster has run with this spec, but `applied` may be lost. Its `allow` rules then count as applied. */
+  /** The cluster has run with this spec, but `applied` may be lost. The rules of a remote that it lacks then count as applied. */
   readonly isRestored?: boolean;
   /** No kubelet projects tokens for the nodes. */
   readonly isLocal?: boolean;
@@ -62,7 +62,8 @@ export function planRemotes({ spec }: OpenLakeCluster, sources: Sources): Remote
   const remotes = (spec.remotes ?? []).flatMap((remote): RemoteConfig[] => {
     const { name } = remote;
     const applied = sources.applied.find((other) => other.name === name);
-    const rules = planAllowRules(remote, (sources.isRestored === true ? remote.allow?.map(nodeRuleOf) : applied?.allow) ?? []);
+    const restored = sources.isRestored === true ? remote.allow?.map(nodeRuleOf) : undefined;
+    const rules = planAllowRules(remote, applied?.allow ?? restored ?? []);
     refusedRules.push(...rules.problems.map(describeProblem));
     const found = resolve(remote, sources);
     const finding = gravest([typeof found === 'string' ? no('RemoteUnusable', found) : undefined, ...findMissing(remote, sources)]);

@@ -83,12 +83,14 @@ function endedEvent(what: string, name: string): PlannedEvent {
   return { type: 'Normal', reason: 'SettingReverted', message: `removed the ${what} of this deleted resource from the bucket ${name}` };
 }
 
-/** For a resource that is gone, whose link goes on transferring the objects of its retained bucket. */
-export function linkWarnings({ spec, status }: Settings): readonly PlannedEvent[] {
-  if (status.remote === undefined || spec.deletionPolicy === 'Delete') return [];
-  const remedy = `'openlake remote unlink ${status.bucketName}' ends it`;
-  const message = `bucket ${status.bucketName} is retained with its link to ${status.remote.target}: ${remedy}`;
-  return [{ type: 'Warning', reason: 'BucketRetained', message }];
+/** Names what goes on transferring, deleting or exposing the objects of a resource that is gone. Without a finalizer, nothing has ended. */
+export function retentionWarnings(bucket: Bucket): readonly PlannedEvent[] {
+  const { spec, status, storedName, hasFinalizer } = bucket;
+  const link = status.remote === undefined || spec.deletionPolicy === 'Delete' ? [] : [`link to ${status.remote.target}`];
+  const kept = [...(hasFinalizer ? [] : appliedHazards(bucket)), ...link];
+  const remedy = 'a new resource with spec.omittedSettings: Remove ends that';
+  const message = `bucket ${storedName} is retained with its ${kept.join(' and ')}: ${remedy}`;
+  return kept.length === 0 ? [] : [{ type: 'Warning', reason: 'BucketRetained', message }];
 }
 
 /** For a deleted resource whose cluster was deleted too. */

@@ -54,4 +54,6 @@ test('a rule from before allKeys outlasts the loss of the configuration, and a r
   const starting = { ...lost, cluster: { ...lost.cluster, status: { ...status, bootstrapped: false } } };
   assert.deepEqual(outcomeOf(starting, [WHOLE], { adopt: status.clusterId }).rules, [WHOLE]);
   assert.deepEqual(outcomeOf(starting, [WHOLE]).rules, []);
+  const withoutStatus = { ...starting, applied: runningWith([FOLDER]).applied };
+  assert.deepEqual(outcomeOf(withoutStatus, [WHOLE], { adopt: status.clusterId }).rules, []);
 });

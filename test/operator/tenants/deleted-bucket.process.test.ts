@@ -76,6 +76,15 @@ describe('a deleted bucket resource', () => {
     assert.deepEqual(await inEffect('upgraded'), ['deny']);
   });
 
+  test('names them if it was gone before it got a finalizer', async () => {
+    const place = bucket('team', 'early');
+    const spec = { policy: policyOf('early'), lifecycle };
+    await tenants.apply(place, spec);
+    asOfPreviousRelease(tenants, place, spec);
+    await remove(place);
+    await eventually(() => tenants.events.some((event) => event.includes('bucket early is retained with its lifecycle and policy')));
+  });
+
   test('leaves what Keep has released, and what it never applied', async () => {
     const place = bucket(HOME, 'released');
     await tenants.apply(place, { policy: policyOf('released'), lifecycle });
