@@ -573,7 +573,7 @@ spec:
                         maxLength: 43
                       minItems: 1
                       maxItems: 64
-                      description: CIDR ranges of the RDMA clients that nodes may connect to, such as `10.2.0.0/16`. Defaults to any address.
+                      description: CIDR ranges of the RDMA clients that nodes may connect to, such as `10.2.0.0/16`. Defaults to loopback addresses if `status.tlsDefault` is set, as for every new cluster, and otherwise to any address.
                     rdmaClientNetworksTrusted:
                       type: boolean
                       description: Whether clients of an HTTPS endpoint use RDMA by default from `rdmaClientNetworks`, which must be set. Their object data then crosses these networks unencrypted. Policies that require TLS still apply. Defaults to `false`.
@@ -2601,7 +2601,7 @@ spec:
                 rdmaClients:
                   type: string
                   maxLength: 512
-                  description: Set while TLS keeps jobs off RDMA. Names the fields that allow it.
+                  description: Set while TLS or a lack of declared networks keeps jobs off RDMA. Names the fields that allow it.
                 rdmaReturns:
                   type: array
                   items:
@@ -2659,7 +2659,7 @@ spec:
                   type: string
                   enum:
                     - Require
-                  description: What the mode `Auto` of `spec.tls` means. Unset for a cluster that was created before TLS was required by default.
+                  description: What the mode `Auto` of `spec.tls` means. If it is set, RDMA clients also need declared networks. Unset for a cluster that was created before these defaults.
                 s3Certificate:
                   type: string
                   enum:

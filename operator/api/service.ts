@@ -52,7 +52,9 @@ export const Network = Type.Object(
         minItems: 1,
         maxItems: 64,
         nodeKey: 'network.rdma_client_networks',
-        description: 'CIDR ranges of the RDMA clients that nodes may connect to, such as `10.2.0.0/16`. Defaults to any address.',
+        description:
+          'CIDR ranges of the RDMA clients that nodes may connect to, such as `10.2.0.0/16`. Defaults to loopback addresses if ' +
+          '`status.tlsDefault` is set, as for every new cluster, and otherwise to any address.',
       }),
     ),
     rdmaClientNetworksTrusted: Type.Optional(

@@ -234,7 +234,10 @@ export const StatusSchema = Type.Object(
       }),
     ),
     rdmaClients: Type.Optional(
-      Type.String({ maxLength: 512, description: 'Set while TLS keeps jobs off RDMA. Names the fields that allow it.' }),
+      Type.String({
+        maxLength: 512,
+        description: 'Set while TLS or a lack of declared networks keeps jobs off RDMA. Names the fields that allow it.',
+      }),
     ),
     rdmaReturns: Type.Optional(
       Type.Array(RdmaReturn, { maxItems: 256, description: 'Restarts for RDMA devices that appeared after a pod had started, by node.' }),
@@ -247,7 +250,9 @@ export const StatusSchema = Type.Object(
     ),
     tlsDefault: Type.Optional(
       Type.Enum(['Require'], {
-        description: 'What the mode `Auto` of `spec.tls` means. Unset for a cluster that was created before TLS was required by default.',
+        description:
+          'What the mode `Auto` of `spec.tls` means. If it is set, RDMA clients also need declared networks. ' +
+          'Unset for a cluster that was created before these defaults.',
       }),
     ),
     s3Certificate: Type.Optional(

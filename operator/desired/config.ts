@@ -17,6 +17,7 @@ import {
 import { joinParts, SHARED_FILE } from '../../node/config/file.ts';
 import { hashOfLaterKeys, LATER_FILE } from '../../node/config/later-keys.ts';
 import { layoutKeysOf } from '../../node/config/layout-record.ts';
+import { LOCAL_RDMA_CLIENTS } from '../../node/config/rdma-clients.ts';
 import type { RemoteConfig } from '../../node/config/remotes.ts';
 import { renderLaterKeys, renderOwnPart, renderSharedPart } from '../../node/config/render.ts';
 import type { DriveConfig, KmsConfig, NodeConfig } from '../../node/config/schema.ts';
@@ -82,6 +83,8 @@ export type DesiredInput = {
   readonly portOffsets?: PortOffsets | undefined;
   /** Whether the drain guard of a cluster with only one group exists (guard.ts). */
   readonly hasUnnamedGuard?: boolean | undefined;
+  /** Whether nodes serve only local RDMA clients while the spec declares no networks. Otherwise they then serve any. */
+  readonly restrictsRdmaClients?: boolean | undefined;
 };
 
 export type RenderedConfigs = {
@@ -165,6 +168,7 @@ export function nodeConfig(input: DesiredInput, member: MemberStatus): NodeConfi
     },
     log: { level: 'info', ...log, ...(spec.service.accessLogBucket === undefined ? {} : { access_log_namespace: metadata.namespace }) },
     ...otherTables,
+    ...(input.restrictsRdmaClients === true && { network: { rdma_client_networks: [...LOCAL_RDMA_CLIENTS], ...otherTables['network'] } }),
     ...(consoleKeys && { console: consoleKeys }),
   };
 }

@@ -15,7 +15,7 @@ import { summarizeProgress } from './health/healing.ts';
 import { describeLinks } from './health/links.ts';
 import { describeStates } from './health/member-names.ts';
 import { describeMember } from './health/members.ts';
-import { whyJobsAvoidRdma } from './health/rdma-clients.ts';
+import { restrictsRdmaClients, whyJobsAvoidRdma } from './health/rdma-clients.ts';
 import { isWritable, type SetHealth } from './health/sets.ts';
 import { isExplainedByStarts, wereNodesStarting } from './health/starting.ts';
 import { describeTransfers } from './health/transfers.ts';
@@ -116,9 +116,9 @@ function endpointsOf({ cluster, spec, members, isS3Private, isS3Https }: StatusI
   };
 }
 
-function rdmaClientsOf({ spec, members, rdma, isS3Https }: StatusInput): Pick<ClusterStatus, 'rdmaClients'> {
+function rdmaClientsOf({ spec, members, rdma, isS3Https, tlsDefault }: StatusInput): Pick<ClusterStatus, 'rdmaClients'> {
   const hasDevices = rdma.length > 0 || members.some(({ answer }) => (answer?.info?.rdma?.devices?.length ?? 0) > 0);
-  const rdmaClients = spec && whyJobsAvoidRdma(spec, { isS3Https, hasDevices });
+  const rdmaClients = spec && whyJobsAvoidRdma(spec, { isS3Https, hasDevices, isRestricted: restrictsRdmaClients({ tlsDefault }) });
   return rdmaClients === undefined ? {} : { rdmaClients };
 }
 

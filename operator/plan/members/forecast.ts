@@ -9,7 +9,7 @@ import { drivesPerNode } from '../../api/rules.ts';
 import type { ClusterStatus } from '../../api/status.ts';
 import { possibleCodings } from '../../desired/layout.ts';
 import { desiredS3Tls, resolveTls, type TlsDefaults, withTlsDefaults } from '../../desired/tls-mode.ts';
-import { remedyForTls } from '../health/rdma-clients.ts';
+import { remedyForTls, restrictsRdmaClients, UNDECLARED } from '../health/rdma-clients.ts';
 import { advertisedDevices, type Placement } from './advertised-devices.ts';
 import { chooseRdma } from './rdma.ts';
 
@@ -50,7 +50,8 @@ export function forecast(cluster: OpenLakeCluster, known: Known): Forecast {
   const added = spec.pools.filter((pool) => known.layout.pools.every(({ name }) => name !== pool.name));
   const pools = spec.pools.map((pool) => ({ pool, nics: nicsOf(spec, pool, added.includes(pool) ? {} : known) }));
   const sets = [...known.layout.sets, ...added.flatMap((pool) => possibleCodings(pool).slice(0, 1))];
-  const paths = pathsOf(withTlsDefaults(cluster, known.tls ?? { tlsDefault: 'Require' }), pools);
+  const defaults = known.tls ?? { tlsDefault: 'Require' };
+  const paths = pathsOf(withTlsDefaults(cluster, defaults), pools, defaults);
   return { paths: { ...paths, network: networkOf(spec) }, memory: memoryOf(spec, pools, sets) };
 }
 
@@ -60,7 +61,7 @@ export function localPaths(cluster: OpenLakeCluster): Forecast['paths'] {
   return { ...pathsOf(cluster, pools), network: { path: 'TCP uses loopback addresses' } };
 }
 
-function pathsOf(cluster: OpenLakeCluster, pools: readonly PoolNics[]): Omit<Forecast['paths'], 'network'> {
+function pathsOf(cluster: OpenLakeCluster, pools: readonly PoolNics[], defaults: TlsDefaults = {}): Omit<Forecast['paths'], 'network'> {
   const { spec } = cluster;
   const without = pools.filter(({ nics }) => nics.count === 0 || nics.isAbsent === true).map(({ pool }) => pool.name);
   const conditions = [
@@ -74,7 +75,7 @@ function pathsOf(cluster: OpenLakeCluster, pools: readonly PoolNics[]): Omit<For
   const rdma = (name: string): string => [name, ...conditions].join(', ');
   return {
     betweenNodes: { ...betweenNodes(spec, obstacle, rdma), ...(missing.length > 0 && { warning }) },
-    rdmaClients: obstacle === undefined ? rdmaClients(cluster, rdma) : slow('direct transfers or HTTP', obstacle),
+    rdmaClients: obstacle === undefined ? rdmaClients(cluster, rdma, defaults) : slow('direct transfers or HTTP', obstacle),
     directTransfers: { path: 'TCP, for Python clients that reach the S3 port of every node' },
   };
 }
@@ -124,11 +125,12 @@ function betweenNodes({ network, tls }: ClusterSpec, obstacle: Obstacle | undefi
   return { path: isEmulated && path !== fast ? `${path}; otherwise emulated over TCP` : path };
 }
 
-function rdmaClients(cluster: OpenLakeCluster, rdma: (name: string) => string): Path {
+function rdmaClients(cluster: OpenLakeCluster, rdma: (name: string) => string, defaults: TlsDefaults): Path {
   const { rdmaClientNetworks: networks, rdmaClientNetworksTrusted: isTrusted = false } = cluster.spec.network;
   const fast = rdma(networks === undefined ? 'RDMA' : `RDMA from ${networks.join(', ')}`);
   const tls = desiredS3Tls(cluster);
-  if (tls.kind === 'off') return { path: fast };
+  const isUndeclared = networks === undefined && restrictsRdmaClients(defaults);
+  if (tls.kind === 'off') return isUndeclared ? slow('direct transfers or HTTP', UNDECLARED) : { path: fast };
   if (isTrusted) {
     const wide = networks?.find(hasHostBits);
     const warning = `spec.network.rdmaClientNetworks has ${wide}, whose address is longer than its prefix: check that you trust the whole range`;
@@ -136,6 +138,7 @@ function rdmaClients(cluster: OpenLakeCluster, rdma: (name: string) => string): 
   }
   const remedy = remedyForTls(cluster.spec.network);
   if (tls.isRequired) return slow('direct transfers or HTTPS', { because: 'TLS is required and RDMA is not encrypted', remedy });
+  if (isUndeclared) return slow('direct transfers, HTTP or HTTPS', { ...UNDECLARED, remedy });
   return { path: `${fast}; with an HTTPS endpoint, direct transfers or HTTPS`, remedy };
 }
 

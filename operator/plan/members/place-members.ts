@@ -15,6 +15,7 @@ import type { S3TlsSettings } from '../../desired/s3-tls.ts';
 import { no, yes } from '../conditions.ts';
 import { BUSY_MS, type Draft } from '../draft.ts';
 import { planDevices, type RdmaDevices } from '../health/devices.ts';
+import { restrictsRdmaClients } from '../health/rdma-clients.ts';
 import { listMembers } from '../health/member-names.ts';
 import { gatherMembers } from '../health/members.ts';
 import { whyNotCertified } from '../peer-tls/certificates.ts';
@@ -161,6 +162,7 @@ function planChildren(
     templates: lastTemplates(resource, snapshot),
     secrets: { peerSecrets, adminToken, credentials, kms, remotes, consoleSecret, peerTls, s3Tls, masterKeys },
     hasUnnamedGuard: snapshot.children.some(({ kind, name }) => kind === 'Deployment' && name === guardName(resource, undefined)),
+    restrictsRdmaClients: restrictsRdmaClients(status),
     rdmaResources: devices.asked,
     omittedResources: devices.leftOut,
     recorded: { clusterId: identity.clusterId, ...known },

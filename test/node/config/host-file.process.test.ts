@@ -33,7 +33,13 @@ function problemsOf(text: string, record?: HostRecord): readonly string[] {
 }
 
 function recordOf(config: NodeConfig): HostRecord {
-  return { cluster: config.cluster.id, whole: true, served: true, settings: fixedSettings(hostSettings(config)) };
+  return {
+    cluster: config.cluster.id,
+    whole: true,
+    served: true,
+    restrictsRdmaClients: true,
+    settings: fixedSettings(hostSettings(config)),
+  };
 }
 
 test('a short file is a whole configuration', () => {

@@ -1,11 +1,13 @@
 /** A new cluster requires TLS and an earlier one keeps what it has, whatever is lost or restored. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { parse } from 'smol-toml';
+import { LATER_FILE } from '../../../../node/config/later-keys.ts';
 import { TLS_DEFAULT_LABEL } from '../../../../operator/api/annotations.ts';
 import { planPass } from '../../../../operator/plan/pass.ts';
 import type { Snapshot } from '../../../../operator/plan/snapshot.ts';
 import { PLAINTEXT } from '../../sample-cluster.ts';
-import { conditionText, kinds, withFields, withSpec } from '../pass-views.ts';
+import { conditionText, filesOf, kinds, withFields, withSpec } from '../pass-views.ts';
 import { modesOf, newCluster, secretOf, settle, without } from './passes.ts';
 
 const fresh = await settle(newCluster());
@@ -30,6 +32,12 @@ function restored(snapshot: Snapshot): Snapshot {
   return { ...next, secrets, nowMs: snapshot.nowMs, cluster: { ...next.cluster, uid: 'uid-2' } };
 }
 
+/** Undefined: any address. */
+function rdmaNetworksOf(snapshot: Snapshot): unknown {
+  const { network = {} } = parse(filesOf(planPass({ ...snapshot, children: [] }))[LATER_FILE] ?? '');
+  return (network as Readonly<Record<string, unknown>>)['rdma_client_networks'];
+}
+
 const losses: Readonly<Record<string, (snapshot: Snapshot) => Snapshot>> = {
   'another pass': (snapshot) => snapshot,
   'the loss of the status': withoutStatus,
@@ -46,6 +54,7 @@ for (const [name, lose] of Object.entries(losses)) {
     assert.equal(modesOf(secured), 'require require');
     const earlier = await settle(lose(asEarlier(plain)), (next) => assert.equal(modesOf(next), 'off off'));
     assert.deepEqual([earlier.applied !== undefined, secretOf(earlier, 's3-ca')], [true, undefined]);
+    assert.deepEqual([rdmaNetworksOf(secured), rdmaNetworksOf(earlier)], [['127.0.0.0/8', '::1/128'], undefined]);
   });
 }
 
@@ -94,6 +103,12 @@ const rdmaClients = (snapshot: Snapshot, network: object): string =>
 test('the status says when TLS keeps jobs off RDMA, and which field allows it', () => {
   assert.match(rdmaClients(fresh, {}), /TLS.* spec\.network\.rdmaClientNetworks, and spec\.network\.rdmaClientNetworksTrusted to true$/);
   assert.equal(rdmaClients(fresh, { rdmaClientNetworks: ['10.3.0.0/16'], rdmaClientNetworksTrusted: true }), '');
-  assert.equal(rdmaClients(plain, {}), '');
+  assert.equal(rdmaClients(asEarlier(plain), {}), '');
   assert.equal(fresh.cluster.status.rdmaClients, undefined, 'without RDMA devices');
+});
+
+test('a new cluster serves RDMA clients only in declared networks even without TLS, and its status says so', () => {
+  assert.match(rdmaClients(plain, {}), /declared networks; set spec\.network\.rdmaClientNetworks /);
+  const network = { rdmaClientNetworks: ['10.3.0.0/16'] };
+  assert.deepEqual([rdmaClients(plain, network), rdmaNetworksOf(withFields(plain, { network }))], ['', network.rdmaClientNetworks]);
 });

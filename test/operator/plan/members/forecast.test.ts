@@ -56,6 +56,13 @@ for (const [name, fields, betweenNodes, clients] of cases) {
   });
 }
 
+test('a new cluster without TLS serves RDMA clients only in declared networks', () => {
+  const clients = (fields: object): string =>
+    Object.values(forecastFor(sample({ ...NICS, ...fields }), { tls: undefined }).paths.rdmaClients).join(': ');
+  assert.match(clients({}), /^direct transfers or HTTP, .*declared networks.*spec\.network\.rdmaClientNetworks/);
+  assert.equal(clients({ network: { rdmaClientNetworks: ['10.2.0.0/16'] } }), 'RDMA from 10.2.0.0/16');
+});
+
 test('a new cluster has TLS unless its resource says otherwise', () => {
   const { paths } = forecastFor(sample({ ...NICS, tls: {} }), { tls: undefined });
   assert.deepEqual([paths.betweenNodes.path, paths.rdmaClients.path.includes('TLS is required')], ['encrypted RDMA', true]);
