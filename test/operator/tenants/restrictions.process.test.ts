@@ -169,7 +169,8 @@ describe("a namespace's bucket", () => {
   });
 
   test('gets no new COMPLIANCE lock once the cluster denies that, and keeps the one that it has', async () => {
-    const [compliance, governance] = ['COMPLIANCE', 'GOVERNANCE'].map((mode) => ({ objectLock: { mode, days: 1 } }));
+    const kept = { omittedSettings: 'Keep' };
+    const [compliance, governance] = ['COMPLIANCE', 'GOVERNANCE'].map((mode) => ({ ...kept, objectLock: { mode, days: 1 } }));
     const policy = policyOf('governed', { Principal });
     await tenants.apply(bucket('team', 'archive'), { ...compliance, policy: policyOf('archive', { Principal }) });
     await tenants.apply(bucket('team', 'governed'), { ...governance, policy });
@@ -184,7 +185,7 @@ describe("a namespace's bucket", () => {
     tenants.allow('All', { complianceLock: 'Deny' });
     await tenants.apply(bucket('team', 'archive'), { ...compliance, tags: {} });
     assert.match(await refusal('governed', { ...compliance }), /^spec\.objectLock: COMPLIANCE is denied/);
-    assert.match(await refusal('archive', { objectLock: { mode: 'COMPLIANCE', years: 100 } }), /COMPLIANCE is denied/);
+    assert.match(await refusal('archive', { ...kept, objectLock: { mode: 'COMPLIANCE', years: 100 } }), /COMPLIANCE is denied/);
     for (const spec of [governance, { ...governance, policy }]) {
       await tenants.apply(bucket('team', 'governed'), { ...spec });
       await assert.rejects(upload('governed', locked), { name: 'AccessDenied' });
