@@ -81,6 +81,8 @@ async function podSettings(): Promise<{ readonly credentials: Credentials; reado
 
 const endpoint = (scheme = 'http:'): string => `${scheme}//${cluster.nodes[0]?.address}:9000`;
 
+const listAnonymously = async (): Promise<number> => (await fetch(`${endpoint()}/site`)).status;
+
 async function lifecycleRules(): Promise<readonly string[]> {
   const { accessKey = '', secretKey = '' } = await cluster.secret('minimal-root');
   const access = { endpoint: endpoint(), credentials: { accessKey, secretKey } };
@@ -172,7 +174,6 @@ describe('changes to a cluster with a team', () => {
     const site: Tenant = { kind: 'OpenLakeBucket', name: 'site' };
     const Statement = [{ Effect: 'Allow', Principal: '*', Action: 's3:ListBucket', Resource: 'arn:aws:s3:::site' }];
     const published = { policy: { Version: '2012-10-17', Statement } };
-    const listAnonymously = async (): Promise<number> => (await fetch(`${endpoint()}/site`)).status;
     const sync = async (fields: object): Promise<number> => {
       const spec = { clusterRef: { name: 'minimal', namespace: cluster.namespace }, ...fields };
       await cluster.plane.apply({

@@ -124,7 +124,9 @@ describe('a deleted bucket resource', () => {
     tenants.kube.store.remove(place);
     await tenants.waitFor(place, 'RequestRefused');
     assert.deepEqual(await inEffect('guarded'), ['deny', 'guard', 'lifecycle']);
-    await tenants.restart(async () => void (await tenants.storage.s3({ method: 'DELETE', path: '/guarded', query: 'policy' })));
+    await tenants.restart(async () => {
+      await tenants.storage.s3({ method: 'DELETE', path: '/guarded', query: 'policy' });
+    });
     await gone(place);
     assert.deepEqual(await inEffect('guarded'), []);
   });
