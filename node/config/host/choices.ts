@@ -1,7 +1,7 @@
 /**
  * What the file of a host must choose before it forms a cluster that others can reach: TLS or plaintext, and secrets of its own. Pure.
  *
- * The hosts of an existing cluster cannot change either one at a time by themselves, so their files may leave it open, with a warning.
+ * The hosts of an existing cluster upgrade one at a time and cannot change either automatically, so their files only get a warning.
  */
 import ipaddr from 'ipaddr.js';
 import { type Problem, splitEndpoint, Unshown } from '../check.ts';

@@ -16,6 +16,7 @@ function parsed(file: HostText, record?: HostRecord): Extract<ParseResult, { kin
   return result.kind === 'ok' ? result : assert.fail(result.problems.map(describeProblem).join('\n'));
 }
 
+const loopback = (id: number): string => `127.0.0.${id + 1}:9100`;
 const unchosen = (file: HostText): readonly string[] => (parsed(file).unchosen ?? []).map(({ path }) => path);
 
 const { config } = parsed({});
@@ -25,9 +26,8 @@ test('a new cluster chooses TLS and secrets, except on loopback', () => {
   assert.deepEqual(unchosen({}), ['s3_tls', 'rpc_tls', 'secrets.peer_secrets', 'secrets.admin_token']);
   assert.deepEqual(unchosen({ top: PLAINTEXT, tables: secrets(OWN) }), []);
   assert.deepEqual(unchosen({ top: PLAINTEXT, tables: secrets(OWN, 'derived') }), ['secrets.peer_secrets']);
-  const address = (id: number): string => `127.0.0.${id + 1}:9100`;
-  assert.deepEqual(unchosen({ address }), []);
-  assert.deepEqual(unchosen({ address, top: { rpc_addr: '"0.0.0.0:9100"' } }), ['secrets.peer_secrets', 'secrets.admin_token']);
+  assert.deepEqual(unchosen({ address: loopback }), []);
+  assert.deepEqual(unchosen({ address: loopback, top: { rpc_addr: '"0.0.0.0:9100"' } }), ['secrets.peer_secrets', 'secrets.admin_token']);
   assert.throws(() => parsed({ top: { s3_tls: '"off"' } }), /s3_tls.*expected a table with cert_path and key_path, or "disabled"/);
 });
 
