@@ -78,6 +78,26 @@ test('plan shows the nodes and fault tolerance of a new cluster, and what would 
   assert.deepEqual([refused.code, /the API server rejects it: .*422 Invalid/.test(refused.output)], [1, true], refused.output);
 });
 
+test('plan names a memory limit below io.memory, and a node that is too small for the budget', async () => {
+  await using kube = await startFakeKube();
+  createResource(kube);
+  kube.store.remove(place);
+  for (const node of kube.store.list('/api/v1/nodes')) {
+    const status = { ...(node.status as object), allocatable: { cpu: '8', memory: '4Gi' } };
+    kube.store.put({ collection: '/api/v1/nodes', name: node.metadata?.name ?? '' }, { ...node, status });
+  }
+  const plan = (resources: object): Promise<Outcome> =>
+    on(kube)(
+      'plan',
+      '--file',
+      resourceFile(({ spec }) => Object.assign(spec, { io: { memory: '8Gi' }, pod: { resources } })),
+    );
+  const limited = await plan({ limits: { memory: '1Gi' } });
+  assert.equal(limited.code, 1);
+  assert.match(limited.output, /FieldsConflict.*\n {2}spec\.pod\.resources\.limits\.memory = "1Gi": expected at least 8704Mi/);
+  assert.match((await plan({ requests: { memory: '1Gi' } })).output, /the pod needs 8704Mi, and node node-0 has 4Gi/);
+});
+
 test('plan names the platform of nodes that can be erased, and refuses a toleration only if it is added', async () => {
   await using kube = await startFakeKube();
   const tolerant = { pod: { tolerations: [{ operator: 'Exists' }] } };

@@ -130,7 +130,7 @@ test('too few nodes: each is named with its reason, and nothing is made but the 
 test('an invalid resource is Stalled, and running pods continue', () => {
   const running = runningSnapshot();
   const pass = planPass(withSpec(running, (spec) => Object.assign(spec, { network: { s3Port: 9001 } })));
-  assert.deepEqual(kinds(pass), []);
+  assert.deepEqual(pass.actions, planPass(running).actions);
   assert.equal(condition(pass.status, 'SpecValid'), 'False Invalid');
   assert.equal(condition(pass.status, 'Stalled'), 'True Invalid');
   assert.match(message(pass.status, 'Stalled'), /three different ports/);
