@@ -92,7 +92,7 @@ NICs and nodes need. It counts one NIC for each RDMA resource, unless \`network.
       addresses: state?.members.map((member) => member.address) ?? names.map((_, index) => `127.0.0.${index + 1}`),
       portOffsets: state?.portOffsets,
       secrets: { ...hiddenSecrets(cluster), ...(state === undefined ? {} : { clusterId: state.clusterId }) },
-      recorded: { bootstrapped: state?.bootstrapped ?? false, members: state?.members ?? [], layout: state?.layout },
+      recorded: state ?? { bootstrapped: false, members: [], layout: undefined },
     });
     const { config, serviceAccount, services, daemonSets, guards } = result.children;
     const objects = [

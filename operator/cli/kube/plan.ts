@@ -13,7 +13,7 @@ import type { PoolSpec } from '../../api/pool.ts';
 import type { ClusterStatus, MemberStatus } from '../../api/status.ts';
 import { splitUnknown } from '../../api/unknown-fields.ts';
 import { keepOf } from '../../api/update.ts';
-import { validateCluster } from '../../api/validate.ts';
+import { type ValidationResult, validateCluster } from '../../api/validate.ts';
 import { cannotSpareNode, withPlacedPools } from '../../desired/layout.ts';
 import { changedFields } from '../../desired/revision.ts';
 import { isForbidden, isNotFound, isRefused, unless } from '../../kube/errors.ts';
@@ -40,6 +40,9 @@ import type { Candidate, ObservedNode } from '../../plan/snapshot.ts';
 import { hiddenSecrets } from '../plan.ts';
 import type { Access } from './access.ts';
 import { listChanges } from './changes.ts';
+
+/** `final`: the cause is the resource, not permissions. */
+type Refusal = { readonly message: string; readonly final: boolean };
 
 type Description = { readonly lines: readonly string[]; readonly refused: boolean };
 
@@ -71,9 +74,7 @@ async function describePlan(
     return { lines: [heading, ...conflicts.map((conflict) => `  ${describeProblem(conflict)}`)], refused: true };
   }
   const before = live === undefined ? undefined : validateCluster(asResource(live, { namespace, name }));
-  // Checked here too, because the API server does not name the entry, and the dry run may be forbidden.
-  const bypass = before?.kind === 'invalid' ? undefined : whyTolerationsAreRefused(asked.cluster.spec, before?.cluster.spec);
-  const refusal = bypass === undefined ? await tryApply(access, document) : { message: bypass, final: true };
+  const refusal = checkTolerations(asked.cluster, before) ?? (await tryApply(access, document));
   if (refusal?.final === true) return { lines: [`${title}: the API server rejects it: ${refusal.message}`], refused: true };
   const notes = [
     ...(refusal === undefined ? [] : [`server-side dry run skipped: ${refusal.message}`]),
@@ -117,6 +118,12 @@ function describeShortages({ spec }: OpenLakeCluster, plan: ClusterPlan, nodes: 
     const [shortage] = own.flatMap((node) => findShortage(node, { spec, template }) ?? []);
     return shortage === undefined ? [] : [`a pod could not run: ${shortage}`];
   });
+}
+
+/** The API server does not name the entry, and its dry run may be forbidden. */
+function checkTolerations({ spec }: OpenLakeCluster, before: ValidationResult | undefined): Refusal | undefined {
+  const message = before?.kind === 'invalid' ? undefined : whyTolerationsAreRefused(spec, before?.cluster.spec);
+  return message === undefined ? undefined : { message, final: true };
 }
 
 function describeVersion({ spec }: OpenLakeCluster): readonly string[] {
@@ -175,11 +182,8 @@ export function asResource(live: RawCluster, metadata: { readonly namespace: str
   return { apiVersion: `${GROUP}/${VERSION}`, kind: KIND, metadata, spec: splitUnknown(SpecSchema, spec, 'spec').known };
 }
 
-/** Why the API server rejects the resource; undefined if it accepts it. `final`: the cause is the resource, not permissions. */
-async function tryApply(
-  { client }: Access,
-  document: KubernetesObject,
-): Promise<{ readonly message: string; readonly final: boolean } | undefined> {
+/** Why the API server rejects the resource; undefined if it accepts it. */
+async function tryApply({ client }: Access, document: KubernetesObject): Promise<Refusal | undefined> {
   const { name, namespace } = document.metadata ?? {};
   const query = { dryRun: 'All', fieldManager: 'openlake-plan', force: true };
   const path = resourcePath(resources.clusters, { namespace, name });
