@@ -17,7 +17,7 @@ const EXEMPT: ReadonlySet<string> = new Set([
   'node/text/link-options.ts',
   'operator/desired/layout.ts',
   'operator/tenants/access/user-goal.ts',
-  'operator/tenants/bucket/apply-settings.ts',
+  'operator/tenants/bucket/marks.ts',
 ]);
 
 /** Every release so far has ended in `.0`. Addresses and the versions of packages, as in `name@0.2.0`, do not count. */
