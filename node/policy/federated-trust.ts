@@ -35,7 +35,7 @@ export function readNewTrustPolicy(text: string): readonly TrustStatement[] {
   return statements;
 }
 
-/** The providers, without `https://`, that a statement trusts whoever holds their token. */
+/** The providers, without `https://`, whose every token a statement accepts. */
 export function unrestrictedProviders({ effect, names, actions, conditions }: TrustStatement): readonly string[] {
   if (effect === 'deny' || actions.values.some((action) => fits(action, ACTION)) === actions.isNot) return [];
   const providers = names.filter(({ kind }) => kind === 'Federated').map(({ name }) => name.replace(/^arn:.*?:oidc-provider\//, ''));
@@ -63,8 +63,9 @@ function patternOf(value: string, { hasWildcards }: { readonly hasWildcards: boo
   return text.replaceAll(/\$\{[^}]*\}/g, '*');
 }
 
+const isWild = (text: string): boolean => text.includes('*') && !/[\p{L}\p{N}]/u.test(text);
+
 function matchesAnyone(pattern: string, claim: string): boolean {
-  const isWild = (text: string): boolean => text.includes('*') && !/[\p{L}\p{N}]/u.test(text);
   if (claim !== 'sub') return isWild(pattern);
   const [start = ''] = pattern.split('*');
   const hasOnlyCommonStart = SUBJECT_STARTS.some((common) => common.startsWith(start)) && isWild(pattern.slice(start.length));

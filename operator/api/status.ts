@@ -2,8 +2,8 @@
  * The status of an OpenLakeCluster: permanent decisions (ID, members, layout, bootstrap) and the latest observations (sets, conditions).
  */
 import { Type } from 'typebox';
-import { MAX_UNRESTRICTED_ROLES } from '../../node/text/unrestricted-roles.ts';
 import { MAX_MOVES } from '../../node/layout/moves.ts';
+import { MAX_UNRESTRICTED_ROLES } from '../../node/text/unrestricted-roles.ts';
 import { PoolStatus, RebalanceStatus } from './rebalance.ts';
 import { TransferStatus } from './transfers.ts';
 

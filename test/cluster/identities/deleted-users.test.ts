@@ -1,10 +1,10 @@
 /** The role sessions of a deleted user, on real nodes. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { AssumeRoleCommand, GetSessionTokenCommand, STSClient } from '@aws-sdk/client-sts';
 import { ListBucketsCommand } from '@aws-sdk/client-s3';
-import { accountIdOf } from '../../../node/policy/account-id.ts';
+import { AssumeRoleCommand, GetSessionTokenCommand, STSClient } from '@aws-sdk/client-sts';
 import { signSession } from '../../../node/identity/session-token.ts';
+import { accountIdOf } from '../../../node/policy/account-id.ts';
 import { fourNodes } from '../four-nodes.ts';
 import { answersOf, type Keys } from '../users-page.ts';
 

@@ -9,9 +9,10 @@ import { nodeState, TOKEN } from './node-fixture.ts';
 
 const OF_BUCKETS = (Object.keys(metricDefinitions) as MetricKey[]).filter((key) => metricDefinitions[key].labels.includes('bucket'));
 
+const samples = () => OF_BUCKETS.flatMap((metric) => ['merger', '(others)'].map((bucket) => ({ metric, labels: { bucket }, value: 1 })));
+
 /** The values of the label `bucket` on a node that has the bucket `photos`, and a sample of every such metric for two more. */
 async function scrape(more: Partial<NodeConfig> = {}) {
-  const samples = () => OF_BUCKETS.flatMap((metric) => ['merger', '(others)'].map((bucket) => ({ metric, labels: { bucket }, value: 1 })));
   const server = await createAdminServer(nodeState({ config: () => ({ ...sampleConfig(), ...more }), samples }));
   const { body } = await server.inject('/metrics');
   const listed = await server.inject({ url: '/v1/buckets', headers: { authorization: `Bearer ${TOKEN}` } });

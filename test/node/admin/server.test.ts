@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Value } from 'typebox/value';
+import { bucketLabel } from '../../../node/admin/bucket-labels.ts';
 import { NotStartedError } from '../../../node/admin/node-state.ts';
 import { BucketsView, ConfigView, HealView, InfoView, SetsView } from '../../../node/admin/schemas.ts';
-import { bucketLabel } from '../../../node/admin/bucket-labels.ts';
 import { createAdminServer } from '../../../node/admin/server.ts';
 import { metricDefinitions } from '../../../node/metrics/definitions.ts';
 import { sampleConfig } from '../config/sample-config.ts';

@@ -56,11 +56,12 @@ for (const [name, fields, betweenNodes, clients] of cases) {
   });
 }
 
+const clientsOfNew = (fields: object): string =>
+  Object.values(forecastFor(sample({ ...NICS, ...fields }), { tls: undefined }).paths.rdmaClients).join(': ');
+
 test('a new cluster without TLS serves RDMA clients only in declared networks', () => {
-  const clients = (fields: object): string =>
-    Object.values(forecastFor(sample({ ...NICS, ...fields }), { tls: undefined }).paths.rdmaClients).join(': ');
-  assert.match(clients({}), /^direct transfers or HTTP, .*declared networks.*spec\.network\.rdmaClientNetworks/);
-  assert.equal(clients({ network: { rdmaClientNetworks: ['10.2.0.0/16'] } }), 'RDMA from 10.2.0.0/16');
+  assert.match(clientsOfNew({}), /^direct transfers or HTTP, .*declared networks.*spec\.network\.rdmaClientNetworks/);
+  assert.equal(clientsOfNew({ network: { rdmaClientNetworks: ['10.2.0.0/16'] } }), 'RDMA from 10.2.0.0/16');
 });
 
 test('a new cluster has TLS unless its resource says otherwise', () => {
