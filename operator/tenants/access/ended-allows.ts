@@ -9,7 +9,7 @@ type Stored = { readonly present: string; readonly previous: readonly JsonStatem
 /** Those of `previous`, the statements of the stored document `present`. */
 export function endedAllows({ marks, declared, onlyPublic }: Ending, { present, previous }: Stored): readonly JsonStatement[] {
   const isOwn = marks.some((mark) => wasApplied(mark, present));
-  // The status may be lost, or somebody may have added a statement.
+  // The status may be lost, or a statement may have been added through S3.
   const declaredKeys = new Set(statementsOf(declared).map(keyOf));
   const own = previous.filter((statement) => isAllow(statement) && (isOwn || declaredKeys.has(keyOf(statement))));
   return own.filter((statement) => !onlyPublic || principalsOf(statement).includes('*'));

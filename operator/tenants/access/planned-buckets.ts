@@ -50,7 +50,7 @@ function planBucket(bucket: WantedBucket, { stored, takenArns }: Context): Plann
     stored: storedStatementsOf(present, directory),
     goal: statementsOf(goal.document),
     hasFailed: stored.failures.has(holder),
-    // Adding the valid Denies of a rejected policy to somebody else's does not make that the resource's.
+    // Adding the valid Denies of a rejected policy to one that was set through S3 does not make that the resource's.
     isOwn: goal.isOwn === true || (Boolean(bucket.policy) && (goal.problem === undefined || present === '')),
   };
   return { bucket, goal, changingPolicy };

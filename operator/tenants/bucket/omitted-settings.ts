@@ -51,7 +51,7 @@ async function revertedValues(pass: BucketPass): Promise<Partial<CompleteSpec>> 
   return values;
 }
 
-/** Omitted fields whose settings are in effect. `retained`: the resource has applied them. `foreign`: somebody else has. */
+/** Omitted fields whose settings are in effect. `retained`: the resource has applied them. `foreign`: an S3 client has. */
 export type Leftovers = Readonly<Record<'retained' | 'foreign', readonly string[]>>;
 
 export async function findLeftovers(pass: BucketPass): Promise<Leftovers> {
