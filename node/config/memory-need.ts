@@ -2,7 +2,7 @@
  * The memory budget that a node needs for its drives, cores, erasure sets, NICs and peers (docs/operating/sizing.md, "The value to set").
  * It follows the data plane's shares of the budget. It is only advice: no default and no share depends on it. Pure.
  */
-import { budgetForEndpoints, type EndpointShape } from '../rdma/endpoint-memory.ts';
+import { budgetForEndpoints, ENDPOINT_BYTES, type EndpointShape } from '../rdma/endpoint-memory.ts';
 import { count } from '../text/count.ts';
 import type { NodeConfig } from './schema.ts';
 
@@ -73,6 +73,9 @@ export function neededValue({ neededBytes }: MemoryNeed): string {
 export function describeShortage(field: string, need: MemoryNeed): string {
   return `${field} is too small for ${need.purpose}: set it to ${neededValue(need)}`;
 }
+
+/** What RDMA pins whatever the budget: each core opens two endpoints. */
+export const leastPinnedBytes = (cores: number): number => 2 * cores * ENDPOINT_BYTES;
 
 /** The number of data plane threads; for `auto`, on a host with enough CPUs. */
 export function mostCores(cores: NodeConfig['io']['cores'], drives: number): number {

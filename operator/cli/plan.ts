@@ -20,7 +20,7 @@ import { forgetUnusedPools } from '../local/directory/unused-pools.ts';
 import { chooseResource } from '../local/resource/choose-resource.ts';
 import { localize } from '../local/resource/localize.ts';
 import { readOtherDocuments } from '../local/resource/other-documents.ts';
-import { readDocument } from '../local/resource/read-resource.ts';
+import { type ResourceSource, readDocument } from '../local/resource/read-resource.ts';
 import { checkAddedPools, unplacedCandidates } from '../local/start/added-pools.ts';
 import { nodeNames, planLocally } from '../local/start/local-plan.ts';
 import { adminAccess } from '../local/status.ts';
@@ -104,10 +104,8 @@ NICs and nodes need. It counts one NIC for each RDMA resource, unless \`network.
     ];
     const rebalance = state === undefined ? [] : await describeMoves(cluster, { state, paths });
     const layout = decodeLayout(result.layout);
-    const { annotations } = (source?.document as KubernetesObject | undefined)?.metadata ?? {};
-    const conflicts = findConflicts(chosen.cluster.spec, annotations).map(describeProblem);
     const summary = {
-      ...(conflicts.length === 0 ? {} : { conflictsOnKubernetes: conflicts }),
+      ...describeConflicts(chosen.cluster, source),
       ...(rebalance.length === 0 ? {} : { rebalance }),
       writeDowntime: writeDowntime(layout),
       objectReadLimits: objectReadLimits(layout),
@@ -138,6 +136,11 @@ NICs and nodes need. It counts one NIC for each RDMA resource, unless \`network.
 function warnOfTolerations({ spec }: OpenLakeCluster, state: LocalState | undefined): readonly string[] {
   const bypass = state === undefined ? whyTolerationsAreRefused(spec) : undefined;
   return bypass === undefined ? [] : [`Kubernetes would reject this as a new resource: ${bypass}`];
+}
+
+function describeConflicts({ spec }: OpenLakeCluster, source: ResourceSource | undefined): { readonly conflictsOnKubernetes?: string[] } {
+  const conflicts = findConflicts(spec, (source?.document as KubernetesObject | undefined)?.metadata?.annotations);
+  return conflicts.length === 0 ? {} : { conflictsOnKubernetes: conflicts.map(describeProblem) };
 }
 
 /** The move that is in progress, and those that the resource asks for. */

@@ -68,10 +68,12 @@ async function describePlan(
   const { name } = asked.cluster.metadata;
   const title = `cluster ${namespace}/${name}`;
   const live = await readLive(access, { namespace, name });
-  const conflicts = findConflicts(asked.cluster.spec, { ...live?.metadata?.annotations, ...document.metadata.annotations });
+  const conflicts = describeConflicts(asked.cluster, [live, document]);
   if (conflicts.length > 0) {
-    const heading = `${title}: its pods could not run, so none would be created or restarted (FieldsConflict):`;
-    return { lines: [heading, ...conflicts.map((conflict) => `  ${describeProblem(conflict)}`)], refused: true };
+    return {
+      lines: [`${title}: its pods could not run, so none would be created or restarted (FieldsConflict):`, ...conflicts],
+      refused: true,
+    };
   }
   const before = live === undefined ? undefined : validateCluster(asResource(live, { namespace, name }));
   const refusal = checkTolerations(asked.cluster, before) ?? (await tryApply(access, document));
@@ -94,8 +96,7 @@ async function describePlan(
   }
   const pools = await describePools(access, { cluster: asked.cluster, live });
   const nodes = await readNodes(access, { namespace });
-  const shortages =
-    typeof nodes === 'string' ? [] : describeShortages(asked.cluster, planWith(asked.cluster, { status, nodes: [] }), nodes);
+  const shortages = describeShortages(asked.cluster, planWith(asked.cluster, { status, nodes: [] }), nodes);
   const outlook = [
     ...shortages,
     ...pools.lines,
@@ -108,9 +109,15 @@ async function describePlan(
   return { lines, refused: pools.isRefused || shortages.length > 0 };
 }
 
+/** An apply keeps the annotations of the live resource, so those of all `versions` count. */
+function describeConflicts({ spec }: OpenLakeCluster, versions: readonly (KubernetesObject | undefined)[]): readonly string[] {
+  const annotations = Object.fromEntries(versions.flatMap((version) => Object.entries(version?.metadata?.annotations ?? {})));
+  return findConflicts(spec, annotations).map((conflict) => `  ${describeProblem(conflict)}`);
+}
+
 /** For each pool, the first member whose node is too small for its pod. */
-function describeShortages({ spec }: OpenLakeCluster, plan: ClusterPlan, nodes: readonly ObservedNode[]): readonly string[] {
-  if (plan.kind === 'blocked') return [];
+function describeShortages({ spec }: OpenLakeCluster, plan: ClusterPlan, nodes: readonly ObservedNode[] | string): readonly string[] {
+  if (plan.kind === 'blocked' || typeof nodes === 'string') return [];
   return plan.children.daemonSets.flatMap((daemonSet) => {
     const { metadata, spec: template } = daemonSet.spec?.template ?? {};
     const members = plan.members.filter(({ pool }) => pool === metadata?.labels?.[`${GROUP}/pool`]);

@@ -3,9 +3,8 @@
  * rollout with one.
  */
 import type { Problem } from '../../../node/config/check.ts';
-import { mostCores } from '../../../node/config/memory-need.ts';
+import { leastPinnedBytes, mostCores } from '../../../node/config/memory-need.ts';
 import { nearestKey } from '../../../node/config/nearest-key.ts';
-import { ENDPOINT_BYTES } from '../../../node/rdma/endpoint-memory.ts';
 import { SKIP_HOST_CHECKS } from '../../api/annotations.ts';
 import type { ClusterSpec } from '../../api/cluster.ts';
 import { consolePortOf, publicUrlsOf } from '../../api/console.ts';
@@ -70,8 +69,7 @@ function memoryConflicts(spec: ClusterSpec): Problem[] {
   const { io, pod, pools } = spec;
   const cpus = io.cores === 'Auto' ? Math.ceil(limitOf(pod.resources, 'cpu')) : Number.POSITIVE_INFINITY;
   const cores = Math.min(cpus, mostCores(io.cores === 'Auto' ? 'auto' : io.cores, Math.max(...pools.map(drivesPerNode))));
-  // Each core opens two endpoints, whatever the budget.
-  const pinnedMebibytes = usesRdma(spec) ? (2 * cores * ENDPOINT_BYTES) / MIB : 0;
+  const pinnedMebibytes = usesRdma(spec) ? leastPinnedBytes(cores) / MIB : 0;
   const needs = [
     { mebibytes: podMebibytes(io), use: `spec.io.memory (${io.memory})`, field: 'spec.io.memory' },
     { mebibytes: pinnedMebibytes + OVERHEAD_MEBIBYTES, use: `the RDMA endpoints of ${cores} cores`, field: 'spec.io.cores' },

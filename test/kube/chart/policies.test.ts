@@ -96,7 +96,7 @@ test('with Helm, no field is dropped: neither a misspelled one, nor a newer one 
       ],
       [tenant('OpenLakeBucket', { polcy: {} }), '"spec.polcy": expected policy '],
       [
-        tenant('OpenLakeBucket', { lifecycle: [...Array(99).fill(rule), { ...rule, filtre: {} }] }),
+        tenant('OpenLakeBucket', { lifecycle: [...Array.from({ length: 99 }, () => rule), { ...rule, filtre: {} }] }),
         'lifecycle[99].filtre": expected filter ',
       ],
       [tenant('OpenLakeUser', { polices: [] }), '"spec.polices": expected policies '],
@@ -141,11 +141,9 @@ test(`install.yaml keeps clusters and keys: in an upgrade from ${PREVIOUS_RELEAS
   };
   const kinds = ['core/v1/Namespace', 'apiextensions.k8s.io/v1/CustomResourceDefinition', 'scheduling.k8s.io/v1/PriorityClass'];
   const sync = `kubectl apply --prune --all ${kinds.map((kind) => `--prune-allowlist=${kind}`).join(' ')} -f install.yaml`;
-  const kept = (): Promise<string> =>
-    plane.kubectlMust(
-      ...['-n', 'openlake', 'get', 'namespace/openlake', 'crd/openlakeclusters.openlake.dev', 'olc/lake', 'secret/master-key'],
-      ...['priorityclass/openlake-openlake-operator-storage', '-o=jsonpath={..metadata.uid} {..metadata.deletionTimestamp}'],
-    );
+  const objects = ['namespace/openlake', 'crd/openlakeclusters.openlake.dev', 'priorityclass/openlake-openlake-operator-storage'];
+  const identities = '-o=jsonpath={..metadata.uid} {..metadata.deletionTimestamp}';
+  const kept = (): Promise<string> => plane.kubectlMust('-n', 'openlake', 'get', ...objects, 'olc/lake', 'secret/master-key', identities);
 
   write(plane, 'install.yaml', previous);
   await shell(sync);
