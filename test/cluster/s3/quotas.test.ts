@@ -91,7 +91,10 @@ test('all interfaces report the same bucket usage, and no client exceeds the quo
   for (const config of configs) await uses(config, 19, 218_000);
   const noncurrent = { noncurrentVersions: 0, noncurrentVersionBytes: 0, olderVersions: 0, olderVersionBytes: 0 };
   const expected = { objects: 19, bytes: 218_000, ...noncurrent, uploadParts: 1, uploadBytes: 5000 };
-  const view = { buckets: [{ name: Bucket, ...expected, maxObjects: null, maxBytes: null }], missingSets: 0 };
+  const view = {
+    buckets: [{ name: Bucket, metricsLabel: bucketLabel(Bucket, one), ...expected, maxObjects: null, maxBytes: null }],
+    missingSets: 0,
+  };
   // Usage is cached, and the sample that has the objects may lack the part.
   await waitForValue(
     'the usage in the admin API',
