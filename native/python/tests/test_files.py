@@ -85,6 +85,38 @@ def test_a_random_read_requests_only_its_bytes(cluster, url, size):
         assert client.stats()["transports"]["http"]["received_bytes"] == 4 * max(size, 4096)
 
 
+def received_bytes(client):
+    return client.stats()["transports"]["http"]["received_bytes"]
+
+
+@pytest.mark.parametrize("size", [4096, 5000, 70_000, 300_000])
+def test_a_record_between_its_header_and_trailer_costs_at_most_three_times_its_bytes(cluster, url, size):
+    offsets = random.Random(SEED).sample(range(1, len(DATA) - MIB, 700_001), 20)
+    with Client("http") as client, client.open(client.put_from(url, DATA)) as file:
+        for offset in offsets:
+            file.seek(offset)
+            assert file.read(4) + file.read(size) + file.read(4) == DATA[offset : offset + size + 8]
+        assert received_bytes(client) <= 3 * size * len(offsets)
+
+
+def test_random_members_of_a_zip_file_cost_at_most_three_times_their_bytes(cluster, url):
+    members = {f"{number}.bin": DATA[number * 8000 :][:8000] for number in range(500)}
+    with zipfile.ZipFile(content := io.BytesIO(), "w") as archive:
+        for name, member in members.items():
+            archive.writestr(name, member)
+    with Client("http") as client, client.open(client.put_from(url, content.getvalue())) as file, zipfile.ZipFile(file) as archive:
+        assert all(archive.read(name) == members[name] for name in random.Random(1).sample(list(members), 100))
+        assert received_bytes(client) <= 3 * 100 * 8000
+
+
+def test_small_reads_after_a_jump_soon_become_sequential(cluster, url):
+    with Client("http") as client, client.open(client.put_from(url, DATA[: 9 * MIB])) as file:
+        before = client.stats()["requests"]
+        file.seek(MIB)
+        assert b"".join(iter(lambda: file.read(1000), b"")) == DATA[MIB : 9 * MIB]
+        assert client.stats()["requests"] - before < 20 and received_bytes(client) == 8 * MIB
+
+
 def test_reads_that_skip_little_share_requests(cluster, url):
     with Client("http") as client, client.open(client.put_from(url, DATA)) as file:
         before = client.stats()["requests"]

@@ -18,6 +18,10 @@ READ_AHEAD_BYTES = 64 << 20
 _MIN_BYTES = 256 << 10
 # After a jump. A header is often read in several small steps.
 _MIN_RANDOM_BYTES = 4 << 10
+# A header, its record and a trailer. Until a run has had more requests, and `_MIN_BYTES`, it is not taken for sequential.
+_RECORD_REQUESTS = 3
+# So many short forward seeks in a row are a scan, and no coincidence.
+_SCAN_SKIPS = 3
 _BUFFER_BYTES = 64 << 10
 _CHUNKS = 4
 
@@ -39,6 +43,27 @@ def read_bytes(engine: Engine, info: ObjectInfo, start: int, end: int) -> bytes:
     return bytes(data)
 
 
+class _Pattern:
+    """Tells random reads from sequential ones."""
+
+    def __init__(self) -> None:
+        # Where the run began, until it counts as sequential.
+        self._jump: int | None = None
+        self._requests = self._skips = 0
+
+    def random_length(self, position: int, previous_end: int, count: int) -> int:
+        """How much to request for a read of `count` bytes, or 0 if it is sequential."""
+        if position != previous_end:
+            self._skips = self._skips + 1 if previous_end and 0 < position - previous_end < _MIN_BYTES else 0
+            is_scan = self._skips >= (1 if self._jump is None else _SCAN_SKIPS)
+            self._jump, self._requests = None if is_scan else position, 0
+        if self._jump is None or self._requests >= _RECORD_REQUESTS and position - self._jump >= _MIN_BYTES:
+            self._jump = None
+            return 0
+        self._requests += 1
+        return max(count, _MIN_RANDOM_BYTES, min(position - self._jump, _MIN_BYTES))
+
+
 class ObjectReader(io.RawIOBase):
     def __init__(self, engine: Callable[[], Engine], info: ObjectInfo, read_ahead_bytes: int) -> None:
         self._workers: Workers | None = None
@@ -49,8 +74,9 @@ class ObjectReader(io.RawIOBase):
         self.info, self.name, self.mode = info, info.url, "rb"
         # Where the current run of sequential reads began, and where it has arrived.
         self._position = self._run_start = self._run_end = 0
-        # The bytes of the last random read.
-        self._random = range(0)
+        # The bytes that the last random read has requested, and the length of the announced read.
+        self._random, self._expected = range(0), 0
+        self._pattern = _Pattern()
 
     def readable(self) -> bool:
         return True
@@ -65,17 +91,16 @@ class ObjectReader(io.RawIOBase):
         if position < 0:
             # As for a local file. zipfile relies on it.
             raise OSError(errno.EINVAL, f"the position is {position}, expected 0 or more")
-        self._position, self._random = position, range(0)
+        self._position = position
         return position
 
     def expect(self, count: int) -> None:
-        """Announces a read of `count` bytes. After a jump, only they are requested."""
-        position = self._position
-        if not 0 <= position - self._run_end < _MIN_BYTES:
-            self._random = range(position, min(position + max(count, _MIN_RANDOM_BYTES), self.info.size))
+        """Announces a read of `count` bytes. After a jump, little more is requested."""
+        self._expected = count
 
     def readall(self) -> bytes:
         data = bytearray(max(self.info.size - self._position, 0))
+        self.expect(len(data))
         with memoryview(data) as view:
             filled = 0
             while filled < len(data):
@@ -84,10 +109,15 @@ class ObjectReader(io.RawIOBase):
 
     def readinto(self, buffer: Any) -> int:
         target = memoryview(buffer).cast("B")[: max(self.info.size - self._position, 0)]
-        if self._position in (random := self._random):
-            target = target[: random.stop - self._position]
         if not target:
             return 0
+        if self._position != self._run_end or self._position not in self._random:
+            # A target that is no longer than the buffer may be the buffer.
+            count, self._expected = max(self._expected, len(target) if len(target) > _BUFFER_BYTES else 0), 0
+            length = self._pattern.random_length(self._position, self._run_end, count)
+            self._random = range(self._position, min(self._position + length, self.info.size))
+        if self._random:
+            target = target[: self._random.stop - self._position]
         self._drop_passed()
         if self._chunks or len(target) < self._read_ahead_bytes // 2:
             # No thread takes work once the interpreter has begun to exit.
