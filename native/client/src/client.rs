@@ -8,6 +8,7 @@ use crate::custom::{self, Custom, Reply};
 use crate::discovery;
 use crate::download::Sink;
 use crate::error::{Error, Result};
+use crate::gather::{self, ObjectRanges};
 use crate::list::{Listing, Page, list_page};
 use crate::object::{Allocator, Described, Location, ObjectInfo, Pairs};
 use crate::request::Request;
@@ -135,6 +136,16 @@ impl Client {
         ranges.iter().try_for_each(|(offset, _)| check_offset(*offset))?;
         await_gpu(call, ranges.iter().map(|(_, memory)| memory.shared()))?;
         self.run(call, location, |session| read::get_ranges(session, call, location, version, ranges))
+    }
+
+    /// Reads in batches what it can, and returns for each object whether all of its ranges were filled, from one version. Otherwise
+    /// `get_ranges` must read them, or report why it cannot.
+    pub fn gather(&self, call: &Call<'_>, objects: &mut [ObjectRanges<'_>]) -> Result<Vec<bool>> {
+        let ranges = || objects.iter().flat_map(|object| &object.ranges);
+        ranges().try_for_each(|(offset, _)| check_offset(*offset))?;
+        await_gpu(call, ranges().map(|(_, memory)| memory.shared()))?;
+        discovery::features(&self.session, call)?;
+        gather::read_objects(&self.session, call, objects)
     }
 
     /// Passes a range of `version` through `window` to `sink`, and returns its CRC. It uses one thread, and no RDMA.

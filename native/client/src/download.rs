@@ -8,14 +8,13 @@ use crate::discovery;
 use crate::error::{Error, Kind, Result};
 use crate::holders::Direction;
 use crate::object::{Location, ObjectInfo, Verifier, check_representation, content_range, whole_length};
-use crate::pieces::{Piece, Segment, fill_all};
+use crate::pieces::Piece;
 use crate::rdma::{self, Outcome};
 use crate::request::Request;
 use crate::response::Response;
 use crate::session::Session;
 use crate::stats::{Reason, reason::RATE_LIMITED};
 use crate::transports::wants_rdma;
-use openlake_arena::BufferMut;
 use openlake_arena::engine::{self, Fill};
 use openlake_checksum::Crc64;
 use openlake_codec::Head;
@@ -169,7 +168,7 @@ fn from_version<T>(source: Source<'_>, mut read: impl FnMut(Option<&str>) -> Res
     }
 }
 
-fn is_other_version(source: Source<'_>, info: &ObjectInfo) -> bool {
+pub(crate) fn is_other_version(source: Source<'_>, info: &ObjectInfo) -> bool {
     source
         .version
         .is_some_and(|version| version.size != info.size || version.etag != info.etag)
@@ -269,7 +268,7 @@ fn returned_range(head: &Head, source: Source<'_>, piece: &Piece<'_>) -> Result<
     }
 }
 
-fn check_length(piece: &Piece<'_>, length: u64, info: &ObjectInfo) -> Result<()> {
+pub(crate) fn check_length(piece: &Piece<'_>, length: u64, info: &ObjectInfo) -> Result<()> {
     let expected = piece.length.min(info.size.saturating_sub(piece.start));
     if length != expected {
         return Err(Error::malformed(format!(
@@ -358,20 +357,6 @@ impl<'a, 'memory> Reception<'a, 'memory> {
         if let Some(gpu) = self.piece.gpu() {
             return engine::receive(gpu, length as usize, self.piece.targets(), fill, &|| self.call.check());
         }
-        let (mut left, mut gap) = (length as usize, Vec::new());
-        for segment in &mut self.piece.segments {
-            let memory: &mut [u8] = match segment {
-                Segment::Fill(BufferMut::Host(memory)) => memory,
-                Segment::Fill(BufferMut::Device(_)) => unreachable!("a piece on a GPU passes through its ring"),
-                Segment::Skip(length) => {
-                    gap.resize(*length, 0_u8);
-                    &mut gap
-                }
-            };
-            let count = memory.len().min(left);
-            fill_all(&mut memory[..count], fill)?;
-            left -= count;
-        }
-        Ok(())
+        self.piece.fill_on_host(length, fill)
     }
 }

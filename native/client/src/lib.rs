@@ -8,6 +8,7 @@
 //!   digests                      the MD5 of many files, for a comparison with their ETags
 //!   custom                       requests that the caller composes
 //!   read, write, many, list      split an operation into requests
+//!     gather                     collects short ranges in batches
 //!     download, upload           move the bytes of one range or part: the place where a transport is chosen
 //!       direct                   reads and writes shards at their holders
 //!         stagger                keeps its reads out of step
@@ -43,6 +44,7 @@ mod discovery;
 mod download;
 mod error;
 mod exchange;
+mod gather;
 mod holders;
 mod list;
 mod many;
@@ -72,6 +74,7 @@ pub use custom::{Custom, Reply};
 pub use digests::md5_of_each;
 pub use download::Sink;
 pub use error::{Error, Kind, Result};
+pub use gather::ObjectRanges;
 pub use list::{Listing, Page};
 pub use object::{Allocator, Described, ObjectInfo, Pairs};
 pub use openlake_arena::engine::copy;

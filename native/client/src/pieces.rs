@@ -13,6 +13,10 @@ const MIN_LARGE_PARTS: u64 = 16;
 const MAX_PARTS: u64 = 10_000;
 /// Receiving and discarding this much costs about as much as another request.
 const MAX_GAP_BYTES: u64 = 64 << 10;
+/// This much costs a node about as much as another entry of a batch.
+const DENSE_GAP_BYTES: u64 = 1 << 10;
+/// The lines around an entry of a batch are longer than this.
+const FRAMING_BYTES: usize = 64;
 
 pub(crate) enum Segment<'a> {
     Fill(BufferMut<'a>),
@@ -27,7 +31,36 @@ pub(crate) struct Piece<'a> {
     pub(crate) segments: Vec<Segment<'a>>,
 }
 
-impl Piece<'_> {
+impl<'a> Piece<'a> {
+    /// Cuts it at its gaps, unless they are narrow, or a small share of it.
+    pub(crate) fn split_if_sparse(self) -> Vec<Piece<'a>> {
+        let wanted_bytes = self.wanted_bytes();
+        let gaps = self.segments.iter().filter(|segment| matches!(segment, Segment::Skip(_))).count();
+        if self.length - wanted_bytes <= (gaps as u64 * DENSE_GAP_BYTES).max(wanted_bytes / 4) {
+            return vec![self];
+        }
+        let empty_at = |start| Piece {
+            start,
+            length: 0,
+            segments: Vec::new(),
+        };
+        let (mut pieces, mut piece) = (Vec::with_capacity(gaps + 1), empty_at(self.start));
+        for segment in self.segments {
+            match &segment {
+                Segment::Skip(length) if *length > FRAMING_BYTES => {
+                    let next = empty_at(piece.end() + *length as u64);
+                    pieces.push(std::mem::replace(&mut piece, next));
+                    continue;
+                }
+                Segment::Skip(length) => piece.length += *length as u64,
+                Segment::Fill(memory) => piece.length += memory.len() as u64,
+            }
+            piece.segments.push(segment);
+        }
+        pieces.push(piece);
+        pieces
+    }
+
     pub(crate) fn end(&self) -> u64 {
         self.start + self.length
     }
@@ -53,6 +86,25 @@ impl Piece<'_> {
             }
         }
         targets
+    }
+
+    /// Passes the memory for the first `length` bytes to `fill`, in order.
+    pub(crate) fn fill_on_host<E>(&mut self, length: u64, fill: Fill<'_, E>) -> Result<(), E> {
+        let (mut left, mut gap) = (length as usize, Vec::new());
+        for segment in &mut self.segments {
+            let memory: &mut [u8] = match segment {
+                Segment::Fill(BufferMut::Host(memory)) => memory,
+                Segment::Fill(BufferMut::Device(_)) => unreachable!("a piece on a GPU passes through its ring"),
+                Segment::Skip(length) => {
+                    gap.resize(*length, 0_u8);
+                    &mut gap
+                }
+            };
+            let count = memory.len().min(left);
+            fill_all(&mut memory[..count], fill)?;
+            left -= count;
+        }
+        Ok(())
     }
 
     /// Fills its only buffer again and again with the first `length` bytes, and passes each filling to `sink` with its offset.
@@ -170,6 +222,20 @@ mod tests {
             .map(|piece| (piece.start, piece.length, piece.wanted_bytes()))
             .collect();
         assert_eq!(shapes, [(0, 40, 20), (1 << 20, 10, 10)]);
+    }
+
+    #[test]
+    fn only_a_sparse_piece_is_cut_and_only_at_its_wide_gaps() {
+        let shapes = |offsets: [u64; 3], length: usize| {
+            let mut buffers = offsets.map(|_| vec![0_u8; length]);
+            let targets = buffers.iter_mut().map(|buffer| BufferMut::Host(buffer));
+            let mut ranges: Vec<_> = offsets.into_iter().zip(targets).collect();
+            let pieces = plan_reads(&mut ranges, PIECE_BYTES).into_iter().flat_map(Piece::split_if_sparse);
+            pieces.map(|piece| (piece.start, piece.length)).collect::<Vec<_>>()
+        };
+        assert_eq!(shapes([0, 20, 9000], 10), [(0, 30), (9000, 10)]);
+        assert_eq!(shapes([0, 1000, 2000], 10), [(0, 2010)]);
+        assert_eq!(shapes([0, 110_000, 220_000], 100_000), [(0, 320_000)]);
     }
 
     #[test]

@@ -5,9 +5,10 @@ use crate::cause::explain;
 use crate::direct::{self, download::DirectBody};
 use crate::download::{Sink, Source, download, download_through};
 use crate::error::{Error, Kind, Result};
+use crate::gather;
 use crate::holders::Direction;
 use crate::object::{Allocator, Described, Location, ObjectInfo, Verifier, check_representation, content_range, whole_length};
-use crate::pieces::{PIECE_BYTES, Piece, Segment, plan_reads};
+use crate::pieces::{PIECE_BYTES, Piece, Segment};
 use crate::request::Request;
 use crate::response::Response;
 use crate::session::Session;
@@ -301,7 +302,7 @@ fn read_single(
     location: Location<'_>,
     ranges: &mut [(u64, BufferMut<'_>)],
 ) -> Result<Option<ObjectInfo>> {
-    let mut pieces = plan_reads(ranges, PIECE_BYTES);
+    let mut pieces = gather::plan(session, ranges, PIECE_BYTES);
     let [piece] = pieces.as_mut_slice() else { return Ok(None) };
     let source = Source {
         location,
@@ -341,7 +342,7 @@ fn read_version(
     let total_bytes = ranges.iter().map(|(_, memory)| memory.len() as u64).sum();
     let piece_bytes = direct::piece_bytes(session, total_bytes);
     for _ in 0..MAX_STARTS {
-        let pieces = plan_reads(ranges, piece_bytes);
+        let pieces = gather::plan(session, ranges, piece_bytes);
         let covered = pieces.iter().try_fold(0, |end, piece| (piece.start == end).then_some(piece.end()));
         let expected = info.crc64.filter(|_| covered == Some(info.size));
         let source = Source {
@@ -349,6 +350,7 @@ fn read_version(
             version: Some(info),
             is_combined: expected.is_some(),
         };
+        let pieces = gather::read_short(session, call, source, pieces).map_err(changed_if_shorter)?;
         let crcs = call.parallel(session.config.concurrency, pieces, |call, mut piece| {
             let downloaded = download(session, call, source, &mut piece).map_err(changed_if_shorter)?;
             call.add_progress(piece.wanted_bytes());

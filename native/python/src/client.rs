@@ -5,8 +5,9 @@ use crate::gpu::open_gpu;
 use crate::memory::{Memory, disjoint_groups};
 use crate::new_bytes::{BytesAllocator, NewBytes};
 use crate::operation::{call_back, exception, raise, run};
+use crate::ranges;
 use crate::stats::describe;
-use crate::tuples::{Pairs, Version, version_of};
+use crate::tuples::{Pairs, Version, info_of, version_of};
 use openlake_client::{
     Buffer, CaBundle, Call, Cluster, ClusterIdentity, Config, Credentials, Custom, Endpoint, Existing, Listing, ObjectInfo, Transport,
 };
@@ -154,12 +155,7 @@ impl Client {
         for (offset, buffer) in ranges {
             targets.push((offset, Memory::borrow(buffer, true)?));
         }
-        let mut version = version.map(|(size, etag, version_id)| ObjectInfo {
-            size,
-            etag,
-            version_id,
-            ..ObjectInfo::default()
-        });
+        let mut version = version.map(info_of);
         for mut group in disjoint_groups(targets) {
             let mut slices = Vec::with_capacity(group.len());
             for (offset, memory) in &mut group {
@@ -174,6 +170,10 @@ impl Client {
             version = Some(read);
         }
         Ok(version.map(version_of))
+    }
+
+    fn gather(&self, watch: Bound<'_, PyAny>, objects: Vec<ranges::Object<'_>>) -> PyResult<Vec<bool>> {
+        ranges::gather(&self.client, watch, objects)
     }
 
     /// Also returns whether the bucket is a cache. `_put_mode.py` describes the modes.
@@ -246,13 +246,13 @@ impl Client {
         is_exclusive: bool,
         conditions: Vec<(String, String)>,
     ) -> PyResult<(Version, bool)> {
-        let info_of = |(size, etag, crc64)| ObjectInfo {
+        let part_of = |(size, etag, crc64)| ObjectInfo {
             size,
             etag,
             crc64,
             ..ObjectInfo::default()
         };
-        let parts: Vec<ObjectInfo> = parts.into_iter().map(info_of).collect();
+        let parts: Vec<ObjectInfo> = parts.into_iter().map(part_of).collect();
         let info = run(py, &watch, 0, |call| {
             self.client
                 .complete_upload(call, (&upload.0, &upload.1), &parts, existing(is_exclusive), &conditions)

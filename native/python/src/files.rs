@@ -2,8 +2,8 @@
 
 use crate::memory::Memory;
 use crate::operation::{call_back, exception, run};
-use crate::tuples::{Pairs, Version, version_of};
-use openlake_client::{BufferMut, Client, NewObject, ObjectInfo};
+use crate::tuples::{Pairs, Version, info_of, version_of};
+use openlake_client::{BufferMut, Client, NewObject};
 use pyo3::IntoPyObjectExt;
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
@@ -49,18 +49,13 @@ pub(crate) fn put_many(client: &Client, watch: Bound<'_, PyAny>, objects: &[Obje
 pub(crate) fn read_through(
     client: &Client,
     watch: &Py<PyAny>,
-    (url, (size, etag, version_id)): (String, Version),
+    (url, version): (String, Version),
     range: Range<u64>,
     window: Bound<'_, PyAny>,
     flush: &Py<PyAny>,
 ) -> PyResult<u64> {
     let py = window.py();
-    let version = ObjectInfo {
-        size,
-        etag,
-        version_id,
-        ..ObjectInfo::default()
-    };
+    let version = info_of(version);
     let mut memory = Memory::borrow(window, true)?;
     // SAFETY: it was borrowed for writing, and this is its only slice. `flush` only reads it, while the operation waits on its thread.
     let BufferMut::Host(window) = (unsafe { memory.as_target() }) else {

@@ -12,6 +12,7 @@ mod gpu;
 mod memory;
 mod new_bytes;
 mod operation;
+mod ranges;
 mod region;
 mod stats;
 mod tuples;

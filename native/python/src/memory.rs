@@ -147,16 +147,16 @@ impl Drop for Memory<'_> {
 }
 
 /// Groups targets so that those of a group share no memory. Only tied weights and the like make a second group.
-pub(crate) fn disjoint_groups(mut targets: Vec<(u64, Memory<'_>)>) -> Vec<Vec<(u64, Memory<'_>)>> {
+pub(crate) fn disjoint_groups<Place>(mut targets: Vec<(Place, Memory<'_>)>) -> Vec<Vec<(Place, Memory<'_>)>> {
     targets.sort_by_key(|(_, memory)| memory.address);
-    let mut groups: Vec<Vec<(u64, Memory<'_>)>> = Vec::new();
-    for (offset, memory) in targets.into_iter().filter(|(_, memory)| memory.length > 0) {
+    let mut groups: Vec<Vec<(Place, Memory<'_>)>> = Vec::new();
+    for (place, memory) in targets.into_iter().filter(|(_, memory)| memory.length > 0) {
         let fitting = groups
             .iter()
             .position(|group| group.last().is_none_or(|(_, last)| last.address + last.length <= memory.address));
         match fitting {
-            Some(index) => groups[index].push((offset, memory)),
-            None => groups.push(vec![(offset, memory)]),
+            Some(index) => groups[index].push((place, memory)),
+            None => groups.push(vec![(place, memory)]),
         }
     }
     groups

@@ -9,3 +9,12 @@ pub(crate) type Pairs = Vec<(String, String)>;
 pub(crate) fn version_of(info: ObjectInfo) -> Version {
     (info.size, info.etag, info.version_id)
 }
+
+pub(crate) fn info_of((size, etag, version_id): Version) -> ObjectInfo {
+    ObjectInfo {
+        size,
+        etag,
+        version_id,
+        ..ObjectInfo::default()
+    }
+}

@@ -111,6 +111,21 @@ def test_no_transfer_after_the_first_pins_unpins_or_copies_pageable_memory(cuda,
     assert [cuda.count(name) for name in ("allocations", "unpins", "pageable_copies")] == before
 
 
+def test_rows_of_many_objects_reach_a_gpu_with_one_request_and_one_submission(cuda, bucket_url):
+    client, offsets = Client("direct"), range(7, 6 * MIB, 70_000)
+    infos = [client.put_from(f"{bucket_url}/{number}", DATA[number:]) for number in range(2)]
+    ranges = [(index % 2, offset, Tensor(cuda, NEEDS_FLUSH, 512)) for index, offset in enumerate(offsets)]
+    for is_many in (True, False):
+        cuda.set(submissions=0)
+        before, host = client.stats()["requests"], bytearray(9)
+        if is_many:
+            client.get_many_into([(infos[0].url, 1, host), *((infos[number].url, *rest) for number, *rest in ranges)])
+        else:
+            client.get_ranges_into(infos[0], [(1, host), *((offset, tensor) for _, offset, tensor in ranges)])
+        assert (client.stats()["requests"] - before, cuda.count("submissions"), host) == (1, 1, DATA[1:10])
+        assert all(tensor.content() == DATA[offset + number * is_many :][:512] for number, offset, tensor in ranges)
+
+
 def test_small_tensors_are_copied_in_batches_with_reused_streams_and_events(cuda, bucket_url):
     client, tensors = Client("direct"), [Tensor(cuda, NEEDS_FLUSH, 4096) for _ in range(1000)]
     info = client.put_from(f"{bucket_url}/object", DATA[: 4096 * 1000])

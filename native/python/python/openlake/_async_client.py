@@ -14,7 +14,7 @@ from collections.abc import AsyncIterator, Callable, Coroutine, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Concatenate, ParamSpec, TypeVar
 
-from ._buffers import export, export_all, export_ranges
+from ._buffers import export, export_all, export_placed, export_ranges
 from ._client import Client, ObjectInfo
 from ._engine import cancellation
 
@@ -126,6 +126,7 @@ class AsyncClient:
     get = _awaitable(Client.get)
     get_into = _awaitable(Client.get_into, buffer=export)
     get_ranges_into = _awaitable(Client.get_ranges_into, ranges=export_ranges)
+    get_many_into = _awaitable(Client.get_many_into, ranges=export_placed)
     put_from = _awaitable(Client.put_from, buffer=export_all)
     upload_file = _awaitable(Client.upload_file)
     download_file = _awaitable(Client.download_file)

@@ -7,11 +7,12 @@ caller's call, and only the result goes to other threads or tasks. Exporting tha
 import re
 import sys
 from collections.abc import Iterable, Sequence
-from typing import Any, NoReturn, TypeAlias
+from typing import Any, NoReturn, TypeAlias, TypeVar
 
 from ._errors import failed
 from ._native import Fence, Region
 
+T = TypeVar("T")
 Buffer: TypeAlias = Any
 """Contiguous memory with the buffer protocol or DLPack. No static type covers both on every supported Python."""
 
@@ -152,6 +153,12 @@ def export_ranges(ranges: Iterable[tuple[int, Buffer]]) -> list[tuple[int, objec
     # A generator may launch kernels, which the fence must follow.
     listed, export_one = list(ranges), _Export()
     return [(offset, export_one(buffer)) for offset, buffer in listed]
+
+
+def export_placed(ranges: Iterable[tuple[T, int, Buffer]]) -> list[tuple[T, int, object]]:
+    """As `export_ranges`, for ranges that name their objects."""
+    listed, export_one = list(ranges), _Export()
+    return [(obj, offset, export_one(buffer)) for obj, offset, buffer in listed]
 
 
 def export_all(data: Buffer | Sequence[Buffer]) -> list[object]:

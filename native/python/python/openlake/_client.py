@@ -5,20 +5,20 @@ from __future__ import annotations
 import builtins
 import contextlib
 import functools
-import inspect
 import io
-import operator
 import os
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Literal, overload
 
 from . import _links
-from ._buffers import Buffer, export, export_all, export_ranges
+from ._arguments import byte_count, checked_progress, url_and_version, url_list
+from ._buffers import Buffer, export, export_all, export_placed, export_ranges
 from ._empty_folders import empty_parents, forget_parents
 from ._engine import Engine, KnownNodes, Progress
 from ._local_files import download_file, upload_file
 from ._object_info import ObjectInfo
 from ._put_mode import put_mode
+from ._ranges import read_many
 from ._reader import READ_AHEAD_BYTES, BufferedObjectReader
 from ._settings import Options
 from ._stats import complete_stats
@@ -28,28 +28,6 @@ from ._writer import ObjectWriter
 
 # Pickles of release 0.2.0 name ObjectInfo in this module.
 __all__ = ["Client", "ObjectInfo"]
-
-
-def _byte_count(name: str, value: int) -> int:
-    count = operator.index(value)
-    if not 0 <= count < 2**63:
-        # Python refuses to print an integer with thousands of digits.
-        shown = count if count.bit_length() <= 128 else f"an integer of {count.bit_length()} bits"
-        raise ValueError(f"{name} is {shown}, expected 0 or more and less than 2^63")
-    return count
-
-
-def _checked(progress: Progress | None) -> Progress | None:
-    # Nothing would await a coroutine.
-    if progress is not None and (not callable(progress) or inspect.iscoroutinefunction(progress)):
-        raise ValueError(f"progress is {progress!r}, expected a function that is not async")
-    return progress
-
-
-def _urls(urls: Iterable[str]) -> list[str]:
-    if isinstance(urls, str):
-        raise ValueError(f"urls is the string {urls!r}, expected a list of URLs")
-    return list(urls)
 
 
 class Client:
@@ -165,7 +143,7 @@ class Client:
             offset: The position in the object.
         """
         engine = self._engine()
-        return engine.native.get_into(engine.start(), url, _byte_count("offset", offset), export(buffer))
+        return engine.native.get_into(engine.start(), url, byte_count("offset", offset), export(buffer))
 
     def get_ranges_into(
         self, obj: str | ObjectInfo, ranges: Sequence[tuple[int, Buffer]], *, progress: Progress | None = None
@@ -180,11 +158,19 @@ class Client:
             ranges: Pairs of a position in the object and a buffer.
             progress: Called with each number of newly completed bytes.
         """
-        url, version = (obj.url, (_byte_count("size", obj.size), obj.etag, obj.version_id)) if isinstance(obj, ObjectInfo) else (obj, None)
-        exported = export_ranges((_byte_count("offset", offset), buffer) for offset, buffer in ranges)
+        url, version = url_and_version(obj)
+        exported = export_ranges((byte_count("offset", offset), buffer) for offset, buffer in ranges)
         engine = self._engine()
-        read = engine.native.get_ranges_into(engine.start(_checked(progress)), url, version, exported)
+        read = engine.native.get_ranges_into(engine.start(checked_progress(progress)), url, version, exported)
         return None if read is None else ObjectInfo(url, *read)
+
+    def get_many_into(self, ranges: Iterable[tuple[str | ObjectInfo, int, Buffer]]) -> None:
+        """As `get_ranges_into`, for ranges of several objects. Those with the same URL or ObjectInfo come from one version.
+
+        Args:
+            ranges: Triples of a URL or a version, a position in that object, and a buffer.
+        """
+        read_many(self._engine(), export_placed(ranges))
 
     def put_from(self, url: str, buffer: Buffer | Sequence[Buffer], *, progress: Progress | None = None) -> ObjectInfo:
         """Stores a buffer, or the concatenation of several. They must not change during the call.
@@ -197,7 +183,7 @@ class Client:
             progress: Called with each number of newly completed bytes.
         """
         engine = self._engine()
-        version, in_cache = engine.native.put_from(engine.start(_checked(progress)), url, export_all(buffer), put_mode.get(), [])
+        version, in_cache = engine.native.put_from(engine.start(checked_progress(progress)), url, export_all(buffer), put_mode.get(), [])
         forget_parents(engine.settings.endpoint_url, url)
         return ObjectInfo(url, *version, in_cache)
 
@@ -217,7 +203,7 @@ class Client:
         """
         if mode == "rb":
             info = obj if isinstance(obj, ObjectInfo) else self.stat(obj)
-            return BufferedObjectReader(self._engine, info, _byte_count("read_ahead_bytes", read_ahead_bytes))
+            return BufferedObjectReader(self._engine, info, byte_count("read_ahead_bytes", read_ahead_bytes))
         if mode not in ("wb", "xb"):
             raise ValueError(f"mode is {mode!r}, expected 'rb', 'wb' or 'xb'; for text, wrap the file in io.TextIOWrapper")
         return ObjectWriter(self._engine, obj.url if isinstance(obj, ObjectInfo) else obj, is_exclusive=mode == "xb")
@@ -230,7 +216,7 @@ class Client:
             url: The object.
             progress: Called with each number of newly completed bytes.
         """
-        return upload_file(self._engine, os.fspath(path), url, _checked(progress))
+        return upload_file(self._engine, os.fspath(path), url, checked_progress(progress))
 
     def download_file(self, url: str, path: str | os.PathLike[str], *, progress: Progress | None = None) -> ObjectInfo:
         """Replaces a local file, which gets its name only when it is complete and verified.
@@ -240,7 +226,7 @@ class Client:
             path: The local file.
             progress: Called with each number of newly completed bytes.
         """
-        return download_file(self._engine, url, os.fspath(path), _checked(progress))
+        return download_file(self._engine, url, os.fspath(path), checked_progress(progress))
 
     @overload
     def get_many(self, urls: Iterable[str], *, return_exceptions: Literal[False] = False) -> builtins.list[bytes]: ...
@@ -253,7 +239,7 @@ class Client:
             urls: The objects.
             return_exceptions: Whether to return errors instead of raising the first.
         """
-        engine, checked = self._engine(), _urls(urls)
+        engine, checked = self._engine(), url_list(urls)
         return engine.native.get_many(engine.start(), checked, bool(return_exceptions)) if checked else []
 
     def exists(self, urls: Iterable[str]) -> builtins.list[bool]:
@@ -266,7 +252,7 @@ class Client:
 
     def _look_up(self, urls: Iterable[str]) -> builtins.list[bool | None]:
         """As `exists`, but None for a key of a cache bucket whose drive is unreachable."""
-        engine, checked = self._engine(), _urls(urls)
+        engine, checked = self._engine(), url_list(urls)
         return engine.native.exists(engine.start(), checked) if checked else []
 
     def stat(self, url: str) -> ObjectInfo:
@@ -340,7 +326,7 @@ class Client:
             timeout: In seconds. None waits without a limit.
             progress: Called with numbers of bytes.
         """
-        _links.flush(self._engine, url, timeout, _checked(progress))
+        _links.flush(self._engine, url, timeout, checked_progress(progress))
 
     def warm(self, url: str, progress: Progress | None = None) -> None:
         """Fetches the objects of a linked bucket whose URLs start with `url` from its remote. `progress` is called with byte increments.
@@ -349,7 +335,7 @@ class Client:
             url: A bucket or prefix.
             progress: Called with numbers of bytes.
         """
-        _links.warm(self._engine, url, _checked(progress))
+        _links.warm(self._engine, url, checked_progress(progress))
 
     def sync(self, url: str, *, force: bool = False) -> None:
         """Imports the remote's listing of the keys of a linked bucket whose URLs start with `url`.
@@ -377,7 +363,7 @@ class Client:
             download: Whether to read the remote's objects.
             progress: Called with numbers of bytes.
         """
-        return _links.verify(self._engine, url, repair, force, download, _checked(progress))
+        return _links.verify(self._engine, url, repair, force, download, checked_progress(progress))
 
     def stats(self) -> dict[str, Any]:
         """The counters of this process: bytes by transport and path, why they took no faster one, and requests by node."""

@@ -1,6 +1,7 @@
 """Reads, downloads, copies and moves whole files."""
 
 import contextlib
+import functools
 import glob
 import os
 from collections.abc import Callable, Iterable, Iterator
@@ -14,6 +15,7 @@ from .._errors import OpenLakeError
 from .._local_files import steps_of
 from .._local_io import open_output, replacing
 from .._object_info import ObjectInfo
+from .._ranges import SHORT_BYTES, read_short
 from .._reader import read_bytes
 from .._server_copy import copy_on_server, is_content_header
 from .._threads import in_parallel
@@ -91,7 +93,7 @@ class Transfers(Opening):
         return in_parallel(attempt, items, THREADS)
 
     def cat_ranges(self, paths: list[Any], starts: Any, ends: Any, max_gap: None = None, on_error: str = "return", **options: Any) -> Any:
-        """Returns a range of each file, read concurrently.
+        """Returns a range of each file, read concurrently. On OpenLake, short ranges share requests.
 
         Args:
             paths: The files.
@@ -108,7 +110,34 @@ class Transfers(Opening):
         starts, ends = (list(offsets) if isinstance(offsets, Iterable) else [offsets] * len(paths) for offsets in (starts, ends))
         if not len(starts) == len(ends) == len(paths):
             raise ValueError(f"starts and ends have {len(starts)} and {len(ends)} items, expected {len(paths)} as paths has")
-        return self._each(lambda each: self.cat_file(*each, **options), list(zip(paths, starts, ends, strict=True)), on_error)
+        ranges = list(zip(paths, starts, ends, strict=True))
+        results = self._in_batches(ranges, on_error) if options.get("version_id") is None else {}
+        left = [index for index in range(len(ranges)) if index not in results]
+        results.update(zip(left, self._each(lambda index: self.cat_file(*ranges[index], **options), left, on_error), strict=True))
+        return [results[index] for index in range(len(ranges))]
+
+    def _in_batches(self, ranges: list[tuple[Any, Any, Any]], on_error: str) -> dict[int, bytes | Exception]:
+        """By their indexes, the results of those ranges that batches can read."""
+
+        @functools.cache
+        def current_url(path: Any) -> str | None:
+            with contextlib.suppress(ValueError):
+                name, version_id = self._locate(path)
+                return None if version_id else f"s3://{name}"
+            return None
+
+        short = {
+            index: (url, start or 0, end)
+            for index, (path, start, end) in enumerate(ranges)
+            if end is not None and 0 <= (start or 0) < end <= min((start or 0) + SHORT_BYTES, 1 << 62) and (url := current_url(path))
+        }
+        try:
+            found = read_short(self.client._engine(), list(short.values())) if len(short) > 1 else []
+        except OSError as error:
+            if on_error == "raise":
+                raise
+            return dict.fromkeys(short, error)
+        return {index: data for index, data in zip(short, found, strict=False) if data is not None}
 
     def _pairs(
         self,
