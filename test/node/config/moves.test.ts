@@ -80,7 +80,9 @@ test("a pool in a host's file changes no layout by itself", () => {
 });
 
 test('a host whose file lacks a pool follows the layout, but a file that changes a pool is rejected', () => {
-  const { config, hostWarnings } = parsed(hostText(), recordOf(filling));
+  const tables = `[secrets]\npeer_secrets = ["${'ab'.repeat(32)}"]\nadmin_token = "${'cd'.repeat(32)}"\n`;
+  const withoutPool = hostText({ top: { s3_tls: '"disabled"', rpc_tls: '"disabled"' }, tables });
+  const { config, hostWarnings } = parsed(withoutPool, recordOf(filling));
   assert.deepEqual([config.nodes.length, hostWarnings], [8, ['pool b is in the cluster, but not in this file']]);
   const recoded = hostText({ ...EIGHT, tables: `${EIGHT.tables}default_parity_count = 1\n` });
   assert.match(problemOf(recoded, recordOf(filling)), /^pool b has 3\+1 on nodes 4 \(2 disks\).*: expected 2\+2 on nodes 4/);
