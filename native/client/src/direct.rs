@@ -5,6 +5,7 @@
 mod channel;
 pub(crate) mod download;
 mod lateness;
+mod trickle;
 pub(crate) mod upload;
 
 use crate::call::{Call, lock};

@@ -10,6 +10,7 @@ const WRONG_CLUSTER: &str = "WrongCluster";
 const MALFORMED: &str = "MalformedResponse";
 const OUT_OF_RESOURCES: &str = "OutOfResources";
 const LATE: &str = "LateHolder";
+const SLOW_LINK: &str = "SlowLink";
 const ROUTE_LOST: &str = "StorageNetworkUnreachable";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -125,6 +126,18 @@ impl Error {
 
     pub(crate) fn late() -> Error {
         Error::new(Kind::TimedOut, LATE, "it is much slower than the other drives of the transfer")
+    }
+
+    pub(crate) fn slow_link() -> Error {
+        Error::new(
+            Kind::Other,
+            SLOW_LINK,
+            "the client's own link is too slow for a connection to each drive",
+        )
+    }
+
+    pub(crate) fn is_slow_link(&self) -> bool {
+        self.status == 0 && self.code == SLOW_LINK
     }
 
     pub(crate) fn is_late(&self) -> bool {

@@ -3,7 +3,8 @@
 use crate::call::{Call, lock};
 use crate::cluster::{Cluster, ClusterIdentity, node_id};
 use crate::config::Endpoint;
-use crate::error::Result;
+use crate::error::{Error, Result};
+use crate::own_link::OwnLink;
 use crate::pool::Pool;
 use openlake_direct::{Holder, MAX_LATE_HOLDERS, Pacer, Turn};
 use openlake_io::{Instant, blocking};
@@ -57,6 +58,7 @@ pub(crate) struct Holders {
     pacer: Mutex<(Pacer, usize)>,
     turn_ended: Condvar,
     rotation: AtomicU64,
+    pub(crate) own_link: Mutex<OwnLink>,
     /// The number of shards of the last direct upload; 0 before the first.
     pub(crate) upload_shards: AtomicUsize,
     /// Why the last transfer that should have been direct was not.
@@ -112,6 +114,12 @@ impl Holders {
             *until = now.after(Duration::from_secs(1 << (*failures).min(6)));
             *failures += 1;
         }
+    }
+
+    /// Ends all direct transfers in flight, without blaming a holder.
+    pub(crate) fn give_up_on_link(&self) -> Error {
+        lock(&self.own_link).give_up(blocking::now());
+        Error::slow_link()
     }
 
     pub(crate) fn record_late(&self, holder: Holder) {

@@ -17,6 +17,7 @@
 //!         session                signs a request, selects a node, and retries
 //!           rate_limit           tells a paced body from a node that hangs
 //!           nodes, holders       health and idle connections of nodes, and of drives
+//!             own_link           whether the client's link is what delays the holders
 //!           exchange             a request, and the interim responses to it
 //!           response, body       HTTP framing
 //!           cluster              whether a server belongs to the endpoint's cluster
@@ -50,6 +51,7 @@ mod list;
 mod many;
 mod nodes;
 mod object;
+mod own_link;
 mod pieces;
 mod pool;
 mod rate_limit;

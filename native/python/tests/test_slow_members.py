@@ -76,6 +76,30 @@ def test_a_range_that_cuts_stripes_is_relayed_if_a_holder_of_its_data_is_slow(cl
         assert "of node-1: it is much slower" in reader.stats()["unavailable"]["direct"] and 1 in link.reported
 
 
+def test_a_client_behind_a_slow_link_blames_no_holder(cluster, bucket_url):
+    """All connections share the link, but those of node 1 get next to nothing of it."""
+    with Client("http") as client:
+        url = client.put_from(f"{bucket_url}/object", [DATA] * 4).url
+    link, buffer = SlowLink(url), bytearray(4 * len(DATA))
+
+    def inspect(data, blocks):
+        link.inspect(data, blocks)
+        # The relayed read need not be slow.
+        link.limited &= not (data.startswith(b"GET /test-") and b"x-openlake-direct" not in data)
+
+    def reply(address, data):
+        for start in range(0, len(data), 4096):
+            yield data[start : start + 4096]
+            time.sleep(link.limited * (2 if address == link.address else 0.03))
+
+    with inspected(cluster, url, inspect, reply) as client:
+        link.limited = True
+        client.get_into(url, buffer)
+        client.exists([url])
+        assert buffer == DATA * 4 and not link.reported
+        assert "own link" in client.stats()["unavailable"]["direct"]
+
+
 def test_a_part_is_relayed_if_one_holder_holds_it_up(cluster, url):
     link = SlowLink(url)
 

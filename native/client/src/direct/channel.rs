@@ -2,7 +2,7 @@
 
 use super::lateness::{Backlog, COMPLETE};
 use crate::body::Body;
-use crate::call::Call;
+use crate::call::{Call, lock};
 use crate::connection::{Connection, UNWATCHED, Wait, Watch};
 use crate::error::{Error, Kind, Result};
 use crate::nodes::Target;
@@ -11,6 +11,7 @@ use crate::response::{MAX_CONTINUE_WAIT, Response, read_continue, read_final_hea
 use crate::session::Session;
 use openlake_codec::Head;
 use openlake_direct::{BLOCKS_HEADER, GRANT_HEADER, Holder, SHARD_PATH, ShardMap};
+use openlake_io::blocking;
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
@@ -227,11 +228,16 @@ impl<'a> Channel<'a> {
     }
 
     fn blame(&self, error: Error) -> Error {
-        if error.is_shortage() {
+        if error.is_shortage() || error.is_slow_link() {
             return error;
         }
+        let holders = &self.session.nodes.holders;
+        let is_silent = matches!(error.kind, Kind::TimedOut | Kind::Unreachable);
+        if is_silent && lock(&holders.own_link).is_limit(blocking::now(), self.holder.node) {
+            return holders.give_up_on_link();
+        }
         if error.is_node_failure() || error.is_gateway_failure() {
-            self.session.nodes.holders.record_failure(self.holder);
+            holders.record_failure(self.holder);
             // A late holder says nothing about the network.
             let storage = self.storage.iter().filter(|_| !error.is_late());
             storage.for_each(|storage| storage.record_failure(&error));

@@ -2,8 +2,9 @@
 
 use super::channel::{Channel, grace};
 use super::lateness::{Activity, Lateness};
+use super::trickle::Trickle;
 use super::{declined, note_if_unusable, permit};
-use crate::call::Call;
+use crate::call::{Call, lock};
 use crate::connection::Watch;
 use crate::descriptors::{Permit, Purpose};
 use crate::error::{Error, Kind, Result};
@@ -138,7 +139,7 @@ impl<'a> DirectBody<'a> {
         let checksum = loop {
             match self.try_stripe(target) {
                 Ok(checksum) => break checksum,
-                Err((Some(shard), error)) if !matches!(error.kind, Kind::Cancelled | Kind::Denied) && !error.is_shortage() => {
+                Err((Some(shard), error)) if is_of_holder(&error) => {
                     self.session.counters.retries.add(1);
                     (self.failed, self.last_error) = (self.failed | 1 << shard, Some(error));
                 }
@@ -146,6 +147,7 @@ impl<'a> DirectBody<'a> {
             }
         };
         self.crc64 = combine(self.crc64, checksum, target.len() as u64);
+        lock(&self.session.nodes.holders.own_link).note_received(blocking::now(), target.len() as u64);
         self.next_stripe += 1;
         if let Some(mut round) = self.round.take_if(|round| round.stripes.end == self.next_stripe) {
             round.paced.has_arrived = true;
@@ -167,19 +169,25 @@ impl<'a> DirectBody<'a> {
             None => self.start_round()?,
         };
         let (map, rest) = (&self.maps[0], self.next_stripe..round.stripes.end);
+        let trickle = Trickle::of_stripe(&self.session.nodes.holders, round.answered_at, &round.stripes, self.next_stripe);
         let checksum = self.decoder.stripe((&map.span, rest.start), round.shards, target, |shard, block| {
             let found = round.channels.iter().position(|(channel, _)| channel.shard == shard);
             let index = found.expect("each shard with bytes was requested");
-            receive(&mut round.channels, index, &round.lateness, |(channel, checksums), watch| {
-                // A holder that is short of memory sends only the first blocks of a request.
-                if checksums.is_empty() {
-                    channel.request(map, &rest, None)?;
-                    *checksums = checksums_of(channel, map, &rest, watch)?;
-                }
-                channel.fill(block, watch)?;
-                let checksum = checksums.pop_front().filter(|checksum| *checksum == crc64(block));
-                checksum.ok_or_else(Error::corrupt)
-            })
+            receive(
+                &mut round.channels,
+                index,
+                (&round.lateness, &trickle),
+                |(channel, checksums), watch| {
+                    // A holder that is short of memory sends only the first blocks of a request.
+                    if checksums.is_empty() {
+                        channel.request(map, &rest, None)?;
+                        *checksums = checksums_of(channel, map, &rest, watch)?;
+                    }
+                    channel.fill(block, watch)?;
+                    let checksum = checksums.pop_front().filter(|checksum| *checksum == crc64(block));
+                    checksum.ok_or_else(Error::corrupt)
+                },
+            )
         })?;
         self.round = Some(round);
         Ok(checksum)
@@ -228,8 +236,9 @@ impl<'a> DirectBody<'a> {
         // Where this client has no spare, a node that relays the range can still use one.
         let grace = (map.holders.iter().flatten().count() > span.geometry.data()).then(|| grace(session));
         let lateness = Lateness::new(holders, channels.iter().map(|(channel, _)| channel.holder), grace);
+        let trickle = Trickle::of_heads(holders);
         let heads = (0..channels.len()).try_for_each(|index| {
-            receive(&mut channels, index, &lateness, |(channel, checksums), watch| {
+            receive(&mut channels, index, (&lateness, &trickle), |(channel, checksums), watch| {
                 checksums_of(channel, map, &stripes, watch).map(|received| *checksums = received)
             })
         });
@@ -248,18 +257,25 @@ impl<'a> DirectBody<'a> {
     }
 }
 
+fn is_of_holder(error: &Error) -> bool {
+    !matches!(error.kind, Kind::Cancelled | Kind::Denied) && !error.is_shortage() && !error.is_slow_link()
+}
+
 /// Lets `read` wait for one of the sources, while that is compared with the others.
 fn receive<'a, T>(
     sources: &mut [Source<'a>],
     index: usize,
-    lateness: &Lateness<'_>,
+    (lateness, trickle): (&Lateness<'_>, &Trickle<'_>),
     read: impl FnOnce(&mut Source<'a>, Watch<'_>) -> Result<T>,
 ) -> std::result::Result<T, Failure> {
     let (before, rest) = sources.split_at_mut(index);
     let (source, after) = rest.split_first_mut().expect("the index is that of a source");
-    let others = || before.iter().chain(&*after).map(|(channel, _)| channel.backlog()).collect();
-    let watch = lateness.watch(source.0.holder, Activity::Receiving, others);
-    read(source, &watch).map_err(|error| (Some(source.0.shard), error))
+    let others = || before.iter().chain(&*after).map(|(channel, _)| channel);
+    let late = lateness.watch(source.0.holder, Activity::Receiving, || others().map(Channel::backlog).collect());
+    let link = trickle.watch(source.0.holder, || {
+        others().map(|channel| (channel.holder, channel.backlog())).collect()
+    });
+    read(source, &|silence| link(silence).and_then(|()| late(silence))).map_err(|error| (Some(source.0.shard), error))
 }
 
 /// Reads the head of a response that must have the first blocks of these stripes, and at least one.

@@ -1,8 +1,10 @@
 //! Finds the holder that holds up a round of a read, or a part of an upload (docs/internals/direct.md, "Slow holders").
 //!
 //! Only the time in which the other holders wait for the client counts against a holder. While the client's own link or CPU is the limit,
-//! or all holders are equally slow, the others are either still sending or waited for just as long.
+//! or all holders are equally slow, the others are either still sending or waited for just as long. A full link can starve single
+//! connections, so the time in which it is the limit does not count either.
 
+use crate::call::lock;
 use crate::error::{Error, Result};
 use crate::holders::Holders;
 use openlake_direct::Holder;
@@ -111,7 +113,9 @@ impl<'a> Lateness<'a> {
                 return Ok(());
             }
             let (after, mut delays) = (others(), self.delays.borrow_mut());
-            delays.add(holder, activity, now.since(*sampled_at), (before, &after));
+            if !lock(&self.holders.own_link).is_limit(now, holder.node) {
+                delays.add(holder, activity, now.since(*sampled_at), (before, &after));
+            }
             (*sampled_at, *before) = (now, after);
             match self.grace {
                 Some(grace) if delays.is_late(holder, now.since(self.began), grace) => Err(Error::late()),
