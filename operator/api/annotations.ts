@@ -39,6 +39,9 @@ export const LIMITED_BUCKETS: string = `${GROUP}/rate-limited-buckets`;
 /** On the resource: by namespace, the RoleBinding that last let the operator use its Secrets (tenants/recorded-bindings.ts). */
 export const TENANT_BINDINGS: string = `${GROUP}/tenant-bindings`;
 
+/** On the resource: by namespace, its UID and the buckets that outlive it (tenants/retained-buckets.ts). */
+export const RETAINED_BUCKETS: string = `${GROUP}/retained-buckets`;
+
 /** On the identity Secret: the id of its cluster. */
 export const CLUSTER_ID_LABEL = `${GROUP}/cluster-id`;
 

@@ -227,6 +227,7 @@ const table = {
     endedBy: 'administrator',
     impact: 'the console lacks its Service or Ingress, or they are outdated; S3 is not affected',
   },
+  ConsoleNotEncrypted: { place: 'Event', impact: 'the Ingress serves the console and S3 in plaintext' },
   StorageNetworkNotExposed: {
     place: 'Event',
     endedBy: 'administrator',
@@ -272,6 +273,7 @@ const table = {
   BucketCreated: { place: 'Event', impact: 'none' },
   BucketDeleted: { place: 'Event', impact: 'none: the bucket was empty' },
   BucketRetained: { place: 'Event', impact: 'the bucket keeps its objects, and what the Event names' },
+  BucketsTakenOver: { place: 'Event', impact: 'the new namespace can read and delete their objects' },
   BucketLinked: { place: 'Event', impact: 'none' },
   BucketUnlinked: { place: 'Event', impact: 'later writes do not reach the remote' },
   LinkDiverged: { place: 'Bucket', impact: 'the cluster may have the only copy of some objects; uploads continue' },

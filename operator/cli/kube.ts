@@ -13,6 +13,7 @@ const OPTIONS = {
   'allow-zone-change': { type: 'boolean' },
   'powered-off': { type: 'boolean' },
   'dry-run': { type: 'boolean' },
+  'adopt-buckets': { type: 'boolean' },
   'no-browser': { type: 'boolean' },
   ...BENCHMARK_OPTIONS,
 } as const;
@@ -28,7 +29,7 @@ const VERBS: ReadonlyMap<string, Verb> = new Map<string, Verb>([
   ['bench', { optional: 1, own: Object.keys(BENCHMARK_OPTIONS) as (keyof typeof BENCHMARK_OPTIONS)[] }],
   ['plan', { own: ['file'] }],
   ['report', { positionals: 1, own: ['output'] }],
-  ['enable', { positionals: 1, optional: 1, own: ['dry-run'] }],
+  ['enable', { positionals: 1, optional: 1, own: ['adopt-buckets', 'dry-run'] }],
   ['replace', { positionals: 2, own: ['allow-zone-change', 'powered-off', 'dry-run'] }],
 ]);
 
@@ -40,7 +41,7 @@ export const kube: Command = {
        kubectl openlake bench [NAME] [OPTIONS]
        kubectl openlake plan --file FILE
        kubectl openlake report NAME [--output DIR]
-       kubectl openlake enable TEAM [NAME] [--dry-run]
+       kubectl openlake enable TEAM [NAME] [--adopt-buckets] [--dry-run]
        kubectl openlake replace OLD NEW [--allow-zone-change] [--powered-off] [--dry-run]
 
 Manages OpenLakeCluster resources. The same as \`openlake kube\`. All commands but bench, enable and replace are read-only.
@@ -67,6 +68,7 @@ Manages OpenLakeCluster resources. The same as \`openlake kube\`. All commands b
   --no-browser          print the console's URL without opening a browser
   -f, --file FILE       the resource as YAML; - reads standard input
   -o, --output DIR      for report, the directory to create (default: openlake-report-NAME)
+  --adopt-buckets       confirm that TEAM gets the retained buckets of an earlier namespace with its name
   --allow-zone-change   accept a node in another zone than OLD
   --powered-off         confirm that OLD is powered off and stays off; required if one of its sets has no write quorum
   --dry-run             print what enable or replace would apply, without changing anything
@@ -99,7 +101,8 @@ ${BENCHMARK_HELP}
       if (verb === 'report')
         return await (await import('./kube/report.ts')).writeReport(access, { name: name ?? '', folder: values.output, print });
       if (verb === 'enable') {
-        const options = { team: name ?? '', name: positionals[1], dryRun: values['dry-run'] === true, print };
+        const flags = { dryRun: values['dry-run'] === true, adoptBuckets: values['adopt-buckets'] === true };
+        const options = { team: name ?? '', name: positionals[1], ...flags, print };
         return await (await import('./kube/enable.ts')).enableNamespace(access, options);
       }
       if (verb === 'replace') {

@@ -79,7 +79,7 @@ export const clusterRules: readonly PolicyRule[] = [
   rule(GROUP, [BUCKET_PLURAL, USER_PLURAL], [...watch, 'patch']),
   rule(GROUP, [`${BUCKET_PLURAL}/status`, `${USER_PLURAL}/status`], ['patch']),
   rule('', ['events'], ['create']),
-  // For clusters that are open to namespaces with certain labels.
+  // For clusters that are open to namespaces with certain labels, and to notice a namespace that was created again.
   rule('', ['namespaces'], ['get']),
   // To see whether the class for storage pods exists.
   rule('scheduling.k8s.io', ['priorityclasses'], ['get']),

@@ -10,6 +10,7 @@ import type { ConditionType } from '../api/reasons.ts';
 import { withTlsDefaults } from '../desired/tls-mode.ts';
 import type { Pass } from './actions.ts';
 import { checkGuards } from './children/check-guards.ts';
+import { withoutPlaintextIngress } from './children/plaintext-ingress.ts';
 import { exposeStorageNetwork } from './children/storage-service.ts';
 import { writeChildren } from './children/write-children.ts';
 import { type Findings, yes } from './conditions.ts';
@@ -91,7 +92,8 @@ function runCluster(draft: Draft, { hasFailed }: { readonly hasFailed: boolean }
   if (masterKeys === undefined) return;
   markChecked(draft, 'CredentialsValid');
 
-  const cluster = placeMembers(draft, { resource, ...secrets, peerTls: peerTls.settings, s3Tls: s3Tls.settings, masterKeys });
+  const published = withoutPlaintextIngress(draft, resource);
+  const cluster = placeMembers(draft, { resource: published, ...secrets, peerTls: peerTls.settings, s3Tls: s3Tls.settings, masterKeys });
   if (cluster === undefined) return;
   checkNodes(draft, cluster);
   markChecked(draft, 'SpecValid', 'NodesEligible', 'MembershipStable');

@@ -15,6 +15,7 @@ import { checkNamespace, type NamespaceState } from './namespaces.ts';
 import type { PassContext } from './pass.ts';
 import { recordBindings } from './recorded-bindings.ts';
 import { explainFailure, reportOutcome, setFinalizer } from './report-outcome.ts';
+import { recordRetained } from './retained-buckets.ts';
 
 /** Returns when the next pass is due. */
 export async function runPass(clusterKey: string, members: readonly Member[], memory: Memory, context: PassContext): Promise<number> {
@@ -22,8 +23,11 @@ export async function runPass(clusterKey: string, members: readonly Member[], me
   const picked = memory.pick(keys, context.nowMs());
   const found = findCluster(clusterKey, context);
   const isClosed = await checkNamespaces({ cluster: found.cluster, members, picked }, memory, context);
-  if (found.cluster !== undefined)
-    await recordBindings(found.cluster, memory.namespaces, context.client).catch((error: unknown) => context.onError(clusterKey, error));
+  if (found.cluster !== undefined) {
+    const report = (error: unknown): void => context.onError(clusterKey, error);
+    await recordBindings(found.cluster, memory.namespaces, context.client).catch(report);
+    await recordRetained(found.cluster, dueTeams({ cluster: found.cluster, members, picked }, memory), context).catch(report);
+  }
 
   const pass = { ...context, ...found, memory, clusterKey, members, managers: managersOf(members), isClosed };
   const due = await prepareAll(picked, pass);
@@ -54,6 +58,14 @@ async function checkNamespaces({ cluster, members, picked }: Scope, memory: Memo
   for (const namespace of byNamespace.keys()) await isClosed(namespace);
   memory.namespaces = states;
   return isClosed;
+}
+
+/** The resources of each team that is enabled and has one that is due. */
+function dueTeams({ cluster, members, picked }: Scope, { namespaces }: Memory): ReadonlyMap<string, readonly Member[]> {
+  const teams = members.filter(
+    ({ namespace }) => namespace !== cluster?.metadata.namespace && namespaces.get(namespace)?.lack === undefined,
+  );
+  return new Map([...Map.groupBy(teams, ({ namespace }) => namespace)].filter(([, inside]) => inside.some(({ key }) => picked.has(key))));
 }
 
 /** A resource that cannot be prepared is concluded at once. */

@@ -9,6 +9,7 @@ import { deleteObject, getObject } from '../../kube/patch.ts';
 import { type Resource, resourcePath, resources } from '../../kube/resources.ts';
 import { LocalError } from '../../local/local-error.ts';
 import { unknownFieldsOf } from '../../tenants/find-cluster.ts';
+import { describeTakeover } from '../../tenants/retained-buckets.ts';
 import type { Access } from './access.ts';
 import { type Admission, admitNamespace } from './admit-namespace.ts';
 import { findCluster } from './find-cluster.ts';
@@ -22,13 +23,15 @@ export type EnableOptions = {
   readonly team: string;
   readonly name: string | undefined;
   readonly dryRun: boolean;
+  readonly adoptBuckets: boolean;
   readonly print: (text: string) => void;
 };
 
 /** Returns the exit code. Throws LocalError, before it changes anything, if the namespace cannot be enabled. */
-export async function enableNamespace(access: Access, { team, name, dryRun, print }: EnableOptions): Promise<number> {
+export async function enableNamespace(access: Access, { team, name, dryRun, adoptBuckets, print }: EnableOptions): Promise<number> {
   const { client, namespace: home } = access;
-  const cluster = (await findCluster(access, name)).cluster.metadata.name;
+  const { cluster: valid, stored } = await findCluster(access, name);
+  const cluster = valid.metadata.name;
   if (team === home) {
     print(`# namespace ${team} is the cluster's own, which is always enabled`);
     return 0;
@@ -39,6 +42,12 @@ export async function enableNamespace(access: Access, { team, name, dryRun, prin
   );
   if (found?.metadata?.deletionTimestamp !== undefined)
     throw new LocalError(`Namespace ${team} is being deleted: expected an active namespace, or none`);
+  const takeover = describeTakeover(stored, team, found?.metadata?.uid);
+  if (takeover !== undefined && !adoptBuckets)
+    throw new LocalError(
+      `Cluster ${home}/${cluster}: ${takeover}. For another team, first delete them or move them with ` +
+        "'openlake bucket NAME --namespace NS'. Then confirm with --adopt-buckets",
+    );
   const wanted = await tenantBinding(access, team);
   const place = { namespace: team, name: wanted.roleRef.name };
   const present = (await unless([isNotFound], getObject(client, resources.roleBindings, place))) as V1RoleBinding | undefined;
@@ -66,6 +75,7 @@ export async function enableNamespace(access: Access, { team, name, dryRun, prin
     dryRun
       ? `dry run: nothing was changed; this enables namespace ${team} for cluster ${home}/${cluster}`
       : `namespace ${team} is enabled for cluster ${home}/${cluster}`,
+    ...(takeover === undefined ? [] : [takeover]),
     ...(hasOtherRole ? [`this replaces the RoleBinding ${place.name} to ${present.roleRef.kind} ${present.roleRef.name}`] : []),
     ...(selector === undefined
       ? []

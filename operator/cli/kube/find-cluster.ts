@@ -1,4 +1,5 @@
 /** The cluster that a command means: the one with a name, or the only one in the namespace. */
+import type { KubernetesObject } from '@kubernetes/client-node';
 import { describeProblem } from '../../../node/config/check.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { ClusterStatus } from '../../api/status.ts';
@@ -8,11 +9,11 @@ import type { Access } from './access.ts';
 import { asResource } from './plan.ts';
 import { readClusters } from './status.ts';
 
-/** Throws LocalError unless there is exactly one, and it is valid. */
+/** Throws LocalError unless there is exactly one, and it is valid. `stored` has all of its metadata. */
 export async function findCluster(
   access: Access,
   name: string | undefined,
-): Promise<{ cluster: OpenLakeCluster; status: ClusterStatus | undefined }> {
+): Promise<{ cluster: OpenLakeCluster; status: ClusterStatus | undefined; stored: KubernetesObject }> {
   const { namespace } = access;
   const clusters = await readClusters(access, name);
   const names = clusters.map(({ metadata }) => metadata?.name ?? '');
@@ -22,5 +23,5 @@ export async function findCluster(
   const validation = validateCluster(asResource(raw, { name: names[0] ?? '', namespace }));
   if (validation.kind === 'invalid')
     throw new LocalError(`Cluster ${namespace}/${names[0]} is invalid: ${validation.problems.map(describeProblem).join('; ')}`);
-  return { cluster: validation.cluster, status: raw.status };
+  return { cluster: validation.cluster, status: raw.status, stored: raw };
 }

@@ -1,6 +1,7 @@
-/** `kubectl openlake enable` with a mistake in the cluster's spec. test/kube/teams.test.ts has the rest, on a real API server. */
+/** `kubectl openlake enable` and what it refuses. test/kube/teams.test.ts has the rest, on a real API server. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { RETAINED_BUCKETS } from '../../../operator/api/annotations.ts';
 import type { Access } from '../../../operator/cli/kube/access.ts';
 import { enableNamespace } from '../../../operator/cli/kube/enable.ts';
 import type { KubeClient } from '../../../operator/kube/client.ts';
@@ -16,11 +17,13 @@ function apiServerWith(stored: { readonly spec: object; readonly metadata?: obje
   const request: KubeClient['request'] = async ({ method, path }) => {
     if (method !== 'GET') writes.push(path);
     if (path.endsWith('/openlakeclusters/sample')) return cluster;
+    if (path.endsWith('/namespaces/vision')) return { metadata: { uid: 'present' } };
     if (path.endsWith('/rolebindings')) return { items: [BINDING] };
     return path.includes('/rolebindings/') ? BINDING : {};
   };
   const access = { client: { request }, namespace: 'home' } as Access;
-  const enable = () => enableNamespace(access, { team: 'vision', name: 'sample', dryRun: false, print: () => undefined });
+  const enable = ({ adoptBuckets = false } = {}) =>
+    enableNamespace(access, { team: 'vision', name: 'sample', dryRun: false, adoptBuckets, print: () => undefined });
   return { enable, writes };
 }
 
@@ -45,4 +48,16 @@ test('an unknown field in another part of the spec does not keep a namespace fro
   const { enable, writes } = apiServerWith({ spec: { allowedNamespaces: { from: 'All' }, rateLimits } });
   assert.equal(await enable(), 0);
   assert.ok(writes.includes('/api/v1/namespaces/vision'));
+});
+
+test('the retained buckets of an earlier namespace pass to a new one only with --adopt-buckets', async () => {
+  const recordedFor = (uid: string) => {
+    const annotations = { [RETAINED_BUCKETS]: JSON.stringify({ vision: { uid, buckets: ['data', 'models'] } }) };
+    return apiServerWith({ spec: { allowedNamespaces: { from: 'All' } }, metadata: { annotations } });
+  };
+  const { enable, writes } = recordedFor('earlier');
+  await assert.rejects(enable(), { message: /had the buckets data, models\..*--adopt-buckets$/ });
+  assert.deepEqual(writes, []);
+  assert.equal(await enable({ adoptBuckets: true }), 0);
+  assert.equal(await recordedFor('present').enable(), 0);
 });

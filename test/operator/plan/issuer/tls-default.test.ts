@@ -112,3 +112,28 @@ test('a new cluster serves RDMA clients only in declared networks even without T
   const network = { rdmaClientNetworks: ['10.3.0.0/16'] };
   assert.deepEqual([rdmaClients(plain, network), rdmaNetworksOf(withFields(plain, { network }))], ['', network.rdmaClientNetworks]);
 });
+
+test('a cluster that requires TLS gets no plaintext Ingress, unless it is older than that default', () => {
+  const ingress = { host: 'console.example.com', s3Host: 's3.example.com' };
+  const urls = { url: 'https://console.example.com', s3Url: 'https://s3.example.com' };
+  const earlier = withFields(asEarlier(fresh), { tls: { s3: { mode: 'Require' } } });
+  const cases = [
+    [fresh, { ingress }, false, ['ConsoleNotExposed']],
+    [fresh, { ingress, url: urls.url }, false, ['ConsoleNotExposed']],
+    [fresh, { ingress, ...urls }, true, []],
+    [fresh, { ingress: { ...ingress, tlsSecretName: 'lake' } }, true, []],
+    [plain, { ingress }, true, []],
+    [earlier, { ingress }, true, ['ConsoleNotEncrypted']],
+  ] as const;
+  for (const [snapshot, console, isServed, warnings] of cases) {
+    const pass = planPass(withFields(snapshot, { console }));
+    const objects = pass.actions.flatMap((action) => (action.kind === 'try-apply' ? action.objects : []));
+    const reasons = pass.events.map(({ reason }) => reason).filter((reason) => reason.startsWith('Console'));
+    assert.deepEqual(
+      [objects.some(({ kind }) => kind === 'Ingress'), [...new Set(reasons)]],
+      [isServed, warnings],
+      JSON.stringify(console),
+    );
+    if (!isServed) assert.match(pass.events.map(({ message }) => message).join(), /spec\.console\.ingress\.tlsSecretName is unset/);
+  }
+});
