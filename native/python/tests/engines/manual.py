@@ -10,7 +10,8 @@ from local_cluster import ROOT
 def examples(page, language, cache_url):
     text = (ROOT / "docs/operating" / page).read_text()
     address = os.environ["AWS_ENDPOINT_URL"].removeprefix("http://")
-    text = text.replace("kv-cache.HOST:PORT", f"kv-cache.localhost:{address.rpartition(':')[2]}").replace("HOST:PORT", address)
+    text = text.replace("kv-cache.HOST:PORT", f"kv-cache.localhost:{address.rpartition(':')[2]}")
+    text = text.replace("https://HOST:PORT", os.environ["AWS_ENDPOINT_URL"])
     text = text.replace("kv-cache", cache_url.removeprefix("s3://")).replace("us-east-1", os.environ["AWS_REGION"])
     return re.findall(rf"^```{language}\n(.*?)^```", text, re.DOTALL | re.MULTILINE)
 
