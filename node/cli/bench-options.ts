@@ -89,6 +89,8 @@ range defaults to --size 64MiB and --objects 8. All connections read all objects
 --size and --objects; with --verify, also its --seed. Its own options are:
 
   --range-size SIZE  size of each range (default: 4KiB)
+  --batch N          read N ranges of one object with each request, up to 1000, as a batch read of OpenLake. The figures
+                     and --count are then of requests (default: one range with each GET)
   --part-size SIZE   upload the objects in parts of this size, from 5MiB to 5GiB (default: each with one PUT, from memory)
 
 Credentials are read from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. For a local cluster, '. .openlake/env' sets them.
@@ -113,15 +115,16 @@ function oneOf<Name extends string>(option: string, text: string, names: readonl
   return name;
 }
 
-type Values = Readonly<Record<string, unknown>> & Readonly<Partial<Record<'size' | 'part-size' | 'range-size' | 'phase' | 'seed', string>>>;
+type Values = Readonly<Record<string, unknown>> &
+  Readonly<Partial<Record<'size' | 'part-size' | 'range-size' | 'batch' | 'phase' | 'seed', string>>>;
 
 const REFUSED_OPTIONS: Readonly<Record<string, readonly string[]>> = {
-  checkpoint: ['duration', 'objects', 'folder-keys', 'prepared', 'rdma', 'range-size'],
+  checkpoint: ['duration', 'objects', 'folder-keys', 'prepared', 'rdma', 'range-size', 'batch'],
   range: ['folder-keys', 'rdma', 'phase'],
 };
 
 function refuseOptions(operation: string, values: Values): void {
-  const names = REFUSED_OPTIONS[operation] ?? ['part-size', 'phase', 'range-size'];
+  const names = REFUSED_OPTIONS[operation] ?? ['part-size', 'phase', 'range-size', 'batch'];
   const given = names.find((name) => values[name] !== undefined);
   if (given !== undefined) throw new Error(`--${given} does not apply to the operation ${operation}`);
 }
@@ -138,6 +141,14 @@ function partBytesOf(partText: string, sizeBytes: number): number {
   return partBytes;
 }
 
+const MAX_BATCH_ENTRIES = 1000;
+
+function batchRangesOf(text: string): number {
+  const count = numberOption('--batch', text, 1);
+  if (count > MAX_BATCH_ENTRIES) throw new Error(`--batch is '${text}': expected 1 to ${MAX_BATCH_ENTRIES}`);
+  return count;
+}
+
 function rangesOf(values: Values, sizeBytes: number): BenchRanges {
   const rangeText = values['range-size'] ?? '4KiB';
   const rangeBytes = sizeOption('--range-size', rangeText);
@@ -148,9 +159,10 @@ function rangesOf(values: Values, sizeBytes: number): BenchRanges {
   if (isPrepared && values['verify'] === true && values.seed === undefined) {
     throw new Error('--seed is missing: to verify prepared objects, expected the seed of the run that wrote them');
   }
-  if (values['part-size'] !== undefined) return { rangeBytes, partBytes: partBytesOf(values['part-size'], sizeBytes) };
+  const reads = values.batch === undefined ? { rangeBytes } : { rangeBytes, batchRanges: batchRangesOf(values.batch) };
+  if (values['part-size'] !== undefined) return { ...reads, partBytes: partBytesOf(values['part-size'], sizeBytes) };
   if (!isPrepared && sizeBytes > PARTS.maximumBytes) throw new Error(`--size is '${values.size}': expected at most 5GiB, or --part-size`);
-  return { rangeBytes };
+  return reads;
 }
 
 function checkpointOf(values: Values, sizeBytes: number): BenchCheckpoint {
@@ -187,6 +199,7 @@ export function parseBenchArguments(
       payload: { type: 'string', default: 'signed' },
       'part-size': { type: 'string' },
       'range-size': { type: 'string' },
+      batch: { type: 'string' },
       phase: { type: 'string' },
       concurrency: { type: 'string' },
       threads: { type: 'string', default: '1' },

@@ -104,6 +104,8 @@ export type BenchProgress = {
 /** The size of each random range, and how the objects are uploaded. */
 export type BenchRanges = {
   readonly rangeBytes: number;
+  /** Absent: each range is one GET. */
+  readonly batchRanges?: number | undefined;
   /** Absent: each object is one PUT. */
   readonly partBytes?: number | undefined;
 };

@@ -52,7 +52,7 @@ export async function floorOf(workload: Workload, costs: Costs): Promise<Floor> 
   const drivesUs = isCached ? 0 : shardsMib * (await costs.driveUs(method === 'put' ? 'write' : 'read'));
   if (workload.sent === 'direct') return { clientUs: shardsMib * (await bulkUs(method)), peersUs: 0, drivesUs, digestsUs };
   return {
-    clientUs: unit === 'MiB' ? await bulkUs(method) : await costs.exchangeUs(method, sizeBytes),
+    clientUs: unit === 'MiB' || unit === 'range' ? unitMib * (await bulkUs(method)) : await costs.exchangeUs(method, sizeBytes),
     peersUs: remoteMib * ((await bulkUs('get')) + (await bulkUs('put'))),
     drivesUs,
     digestsUs,

@@ -16,9 +16,9 @@ export type Load = {
   readonly fills?: readonly (readonly string[])[];
   /** Ends a round after this number of requests instead of its duration. */
   readonly count?: number;
-  /** Of each request of the operation `range`. */
+  /** Of each range of the operation `range`. */
   readonly rangeBytes?: number;
-  readonly unit: 'request' | 'MiB' | 'key';
+  readonly unit: 'request' | 'MiB' | 'key' | 'range';
   /** Units per operation: 16 for 16 MiB. */
   readonly unitsEach: number;
 };
@@ -46,8 +46,9 @@ export function load(work: string, operation: Load['operation'], objects: Object
 export function rangeLoad(work: string, objects: Objects, rangeBytes: number, partBytes?: number): Load & Objects {
   // `prepare` writes at least one object for each connection.
   const writing = [...wordsOf({ ...objects, concurrency: objects.objects }), '--payload', 'unsigned', '--keep'];
-  const fill = partBytes === undefined ? ['prepare'] : ['range', '--count', '1', '--part-size', String(partBytes)];
-  const ranges = load(work, 'range', objects, ['--range-size', String(rangeBytes)]);
+  const parts = partBytes === undefined ? [] : ['--part-size', String(partBytes)];
+  const fill = partBytes === undefined ? ['prepare'] : ['range', '--count', '1', ...parts];
+  const ranges = load(work, 'range', objects, ['--range-size', String(rangeBytes), ...parts]);
   return { ...ranges, rangeBytes, unit: 'request', unitsEach: 1, fills: [[...fill, ...writing]] };
 }
 

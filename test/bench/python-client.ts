@@ -27,7 +27,8 @@ type Report = ClientReport & { readonly directShare: number };
 async function run(store: Store, workload: Workload, seconds: number, limitSeconds: number): Promise<Report> {
   const { operation, objects, count, sizeBytes: size_bytes } = workload;
   const [transport, prefix] = [workload.transport ?? 'auto', `s3://${DEFAULT_BUCKET}/${workload.prefix}`];
-  const round = JSON.stringify({ operation, transport, endpoint: store.endpoints[0], prefix, size_bytes, objects, seconds, count });
+  const rows = workload.rangesBy && { call: workload.rangesBy, count: workload.unitsEach, size_bytes: workload.rangeBytes };
+  const round = JSON.stringify({ operation, transport, endpoint: store.endpoints[0], prefix, size_bytes, objects, seconds, count, rows });
   return JSON.parse(
     await runClient(store, ['env', `PYTHONPATH=${store.pythonPackage ?? packageFolder}`, packagePython, DRIVER, round], limitSeconds),
   ) as Report;

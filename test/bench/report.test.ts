@@ -39,10 +39,10 @@ test('--only prefers a whole name to a part of other names, and refuses what mat
   assert.throws(() => select('--keys', '10'), /--keys is '10'/);
 });
 
-test('12 + 4 has nine loads on eight nodes, with and without TLS', () => {
+test('12 + 4 has eleven loads on eight nodes, with and without TLS', () => {
   const shapes = select('--only', '12 + 4').map(({ setup }) => [setup.nodes, setup.drivesPerNode, setup.data, setup.parity, setup.tls]);
   const counts = Array.from(Map.groupBy(shapes, String), ([shape, rows]) => `${rows.length} of ${shape}`);
-  assert.deepEqual(counts, ['9 of 8,2,12,4,false', '9 of 8,2,12,4,true']);
+  assert.deepEqual(counts, ['11 of 8,2,12,4,false', '11 of 8,2,12,4,true']);
 });
 
 test('one node has all the drives', () => {

@@ -36,6 +36,8 @@ export type Workload = Load &
     readonly uncached?: true;
     /** Default: `openlake bench`. `exists` looks up all objects with each request. */
     readonly client?: 'sdk' | 's5cmd' | 'exists' | 'python';
+    /** The call with which the Python client reads `unitsEach` ranges. */
+    readonly rangesBy?: 'get_ranges_into' | 'cat_ranges';
     /** How OpenLake's bytes reach the Python client, or leave it. */
     readonly sent?: 'direct' | 'relayed';
     /** Of the Python client. Default: `auto`. */
@@ -122,6 +124,29 @@ function rangeRows(suffix = ''): readonly Unplaced[] {
   ];
 }
 
+function gathered(row: Unplaced, rangesBy: NonNullable<Workload['rangesBy']>, unitsEach: number): Unplaced {
+  return alone({ ...row, client: 'python', sent: 'relayed', concurrency: 8, unit: 'range', rangesBy, unitsEach });
+}
+
+/** Rows of a small table, of which several share a block. */
+function denseRows(suffix: string): readonly Unplaced[] {
+  const table = { prefix: 'dense/', sizeBytes: 32 * MIB, concurrency: 8, objects: 1 };
+  return (['get_ranges_into', 'cat_ranges'] as const).map((call) => gathered(rangeLoad(`${call}, ${suffix}`, table, 512), call, 1000));
+}
+
+/** Rows of a table so large that each has a block of its own: with single GETs, and in batches. */
+function sparseRows({ quick }: Scale): readonly Unplaced[] {
+  const table = { prefix: 'table/', sizeBytes: (quick ? 512 : 8192) * MIB, concurrency: 64, objects: 1 };
+  const rows = (work: string, concurrency: number): Unplaced => alone(rangeLoad(work, { ...table, concurrency }, 4 * KIB, 48 * MIB));
+  const single: Unplaced = { ...rows('Table rows, single GETs', 64), client: 'sdk' };
+  const batches = rows('Table rows, batches of 512', 8);
+  return [
+    single,
+    against(single, 'processorUs', { ...batches, words: [...batches.words, '--batch', '512'], unit: 'range', unitsEach: 512 }),
+    against(single, 'processorUs', gathered(rows('Table rows, 4,096 in a call', 8), 'get_ranges_into', 4096)),
+  ];
+}
+
 /** Signed uploads use signed chunks, as the Go and Java SDKs do over HTTP. */
 function mainRows(): readonly Unplaced[] {
   return [
@@ -171,6 +196,7 @@ function clientRows({ quick }: Scale): readonly Workload[] {
         read(`Read, ${name}`, 'direct'),
         write(`Write, ${name}`, 'direct'),
         alone(batches(`Read 4 KiB in batches, ${name}`)),
+        ...denseRows(name),
       ]),
     ),
   ];
@@ -350,5 +376,6 @@ export function workloads(scale: Scale): readonly Workload[] {
     ...place('cache', {}, cacheRows()),
     ...place('linked', {}, linkedRows({ quick })),
     ...place('extra', {}, extraRows()),
+    ...place('extra', EIGHT_NODES, sparseRows(scale)),
   ];
 }

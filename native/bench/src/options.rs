@@ -97,6 +97,8 @@ pub struct Checkpoint {
 #[derive(Clone, Copy, Debug)]
 pub struct Ranges {
     pub range_bytes: u64,
+    /// Each request is a batch read of this many ranges of one object. `None`: it is a GET of one.
+    pub batch_ranges: Option<u32>,
     /// The objects are multipart uploads with parts of this size. `None`: each is one PUT.
     pub part_bytes: Option<u64>,
     /// Once set, no further request begins, and the run cleans up.

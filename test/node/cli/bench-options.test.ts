@@ -45,6 +45,8 @@ test('invalid options are refused by name', () => {
     ['put --part-size 8MiB', /--part-size does not apply to the operation put/],
     ['get --range-size 1KiB', /--range-size does not apply to the operation get/],
     ['range --size 4095', /--range-size is '4KiB': expected at least 1 byte, and at most the 4095 bytes of --size/],
+    ['range --batch 1001', /--batch is '1001': expected 1 to 1000/],
+    ['get --batch 2', /--batch does not apply to the operation get/],
     ['range --range-size 0', /--range-size is '0'/],
     ['range --part-size 1MiB', /--part-size is '1MiB': expected 5MiB to 5GiB/],
     ['range --size 6GiB', /--size is '6GiB': expected at most 5GiB, or --part-size/],

@@ -43,6 +43,12 @@ test('ranges of single-part, multipart and prepared objects are verified, and th
   const multipart = await run(`${RANGE} --part-size 5MiB --verify --seed 1 --keep`);
   assert.deepEqual([multipart.code, multipart.failures], [0, []]);
   assert.match((await client.send(new HeadObjectCommand({ Bucket, Key: 'bench/0000000001' }))).ETag ?? '', /-2"$/);
+  const batches = `range ${OBJECTS} --batch 100 --count 5 --prepared --keep --verify`;
+  const batched = await run(`${batches} --seed 1`);
+  const read = batched.operations.find(({ name }) => name === 'range');
+  assert.deepEqual([batched.failures, read?.count, Math.floor((read?.bytes ?? 0) / 500 / 4096)], [[], 5, 1]);
+  assert.equal((await run(`${batches} --seed 2`)).violations, 5);
+  assert.match((await run(`${batches} --seed 1 --prefix missing/`)).failures.join(), /the entry is '404 0 0 NoSuchKey'/);
   const other = await run(`${RANGE} --prepared --verify --seed 2`);
   assert.deepEqual([other.code, other.violations], [1, 20]);
   assert.match(other.failures.join(), /bytes=\d+-\d+: received other bytes than were written/);

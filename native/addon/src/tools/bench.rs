@@ -38,6 +38,8 @@ pub struct BenchCheckpoint {
 #[napi(object)]
 pub struct BenchRanges {
     pub range_bytes: f64,
+    /// Absent: each range is one GET.
+    pub batch_ranges: Option<u32>,
     /// Absent: each object is one PUT.
     pub part_bytes: Option<f64>,
 }
@@ -218,6 +220,7 @@ pub fn run_bench(config: BenchConfig, progress: Function<'_, BenchProgress, ()>)
     });
     let ranges = config.ranges.map(|ranges| Ranges {
         range_bytes: ranges.range_bytes as u64,
+        batch_ranges: ranges.batch_ranges,
         part_bytes: ranges.part_bytes.map(|bytes| bytes as u64),
         interrupted: &INTERRUPTED,
     });
