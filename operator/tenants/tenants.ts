@@ -141,7 +141,9 @@ export function startTenants(options: TenantOptions): Tenants {
 /** What a pass depends on. A change of annotations asks for one, and the next step of a rotation waits until the status names the keys. */
 function inputsOf(member: Member | undefined): string {
   const { accessKeyId, oldKey } = member?.kind === 'user' ? member.status : {};
-  return hashOf([member?.uid, member?.generation, member?.isDeleted, member?.about.metadata?.annotations, accessKeyId, oldKey]);
+  // `kubectl replace` removes the finalizer without a new generation.
+  const lifetime = [member?.uid, member?.generation, member?.isDeleted, member?.hasFinalizer];
+  return hashOf([...lifetime, member?.about.metadata?.annotations, accessKeyId, oldKey]);
 }
 
 /** Whether the cluster exists in a namespace that this operator does not watch. It must not touch the resources of that one. */

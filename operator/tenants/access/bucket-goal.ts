@@ -7,6 +7,7 @@ import { withComplianceRule } from '../bucket/compliance-lock.ts';
 import { namesDeletedPrincipal, wasApplied } from '../bucket/marks.ts';
 import { mayBeOfResource } from '../user/user-name.ts';
 import { endedAllows } from './ended-allows.ts';
+import { lostCondition } from './lost-conditions.ts';
 import { onlyRevocations } from './only-revocations.ts';
 import type { Refusals, Stored, WantedBucket } from './state.ts';
 
@@ -85,10 +86,10 @@ function revocationsTowards(goal: string, { present, previous, refusals }: Obser
 }
 
 function wholeGoal(observed: Observed): BucketGoal {
-  const { bucket, present, refusals } = observed;
+  const { bucket, present, previous, refusals } = observed;
   const { document, expected, problem: mistake } = goalOfSpec(observed);
   const refusal = document === present ? undefined : refusals.get(document);
-  const problem = mistake ?? refusal?.message;
+  const problem = mistake ?? lostCondition(statementsOf(document), previous) ?? refusal?.message;
   if (problem === undefined) return { document, expected };
   if (!hasReason(refusal, 'SetByAdministrator')) return goalWhileRejected(problem, observed);
   if (bucket.policy === undefined) return { document: present, expected: [] };

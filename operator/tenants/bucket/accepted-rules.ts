@@ -4,6 +4,7 @@ import { checkScope } from '../../api/all-keys.ts';
 import type { BucketSpec } from '../../api/bucket.ts';
 import { within } from '../../api/unknown-fields.ts';
 import type { BucketPass } from './bucket-pass.ts';
+import { storedRules } from './stored-rules.ts';
 import { type CompleteSpec, defaultRuleId, type WantedSetting, wantedSettings } from './wanted-settings.ts';
 
 type Bucket = BucketPass['bucket'];
@@ -36,8 +37,20 @@ function problemsOf(rule: Rule, index: number, { unknown = [] }: Bucket): readon
 }
 
 /** An empty prefix and a size of 0 are what templates make of unset values. */
-function hasFilter({ filter: { prefix = '', tags = {}, objectSizeGreaterThan = 0, objectSizeLessThan } }: Rule): boolean {
-  return prefix !== '' || Object.keys(tags).length > 0 || objectSizeGreaterThan > 0 || objectSizeLessThan !== undefined;
+function hasFilter({ filter: { prefix, tags = {}, objectSizeGreaterThan = 0, objectSizeLessThan } }: Rule): boolean {
+  if (prefix !== undefined) return prefix !== '';
+  return Object.keys(tags).length > 0 || objectSizeGreaterThan > 0 || objectSizeLessThan !== undefined;
+}
+
+/** Why the rules must not replace the stored document `found`, if so. A merge patch removes an unset prefix, and leaves the rest of its filter. */
+export function lostPrefix(bucket: Bucket, found: string): string | undefined {
+  const stored = storedRules(found);
+  for (const rule of acceptedRules(bucket).filter((one) => expiresObjects(one) && !one.filter.prefix && one.filter.allKeys !== true)) {
+    const prefix = stored.find(({ id }) => id === rule.id)?.prefix;
+    if (prefix)
+      return `the rule ${rule.id} has lost its prefix ${JSON.stringify(prefix)}: restore it, or add allKeys: true to mean all keys`;
+  }
+  return undefined;
 }
 
 /** The settings of the completed spec, with only the accepted lifecycle rules. */

@@ -5,7 +5,7 @@ import { describeUnknown, within } from '../../api/unknown-fields.ts';
 import { unless } from '../../kube/errors.ts';
 import { whyListed } from '../limits/listed.ts';
 import { hasCode, isTransient, type StorageClient } from '../storage-client.ts';
-import { ruleProblems, rulesWithIds } from './accepted-rules.ts';
+import { lostPrefix, ruleProblems, rulesWithIds } from './accepted-rules.ts';
 import { type BucketPass, clientOf, removalWarning, reversionEvent } from './bucket-pass.ts';
 import { complianceProblem } from './compliance-lock.ts';
 import { whyHeld } from './hold-settings.ts';
@@ -76,7 +76,7 @@ async function writeSetting(pass: BucketPass, setting: WantedSetting): Promise<S
   try {
     const found = await readSetting(storage, pass.name, parameter);
     if (isMarkOf(mark, document, found)) return { field, state: 'applied', mark: markOf(document, found) };
-    const denied = field === 'objectLock' ? complianceProblem(pass, found) : undefined;
+    const denied = whyDenied(pass, field, found);
     if (denied !== undefined) return { field, state: 'refused', mark, message: denied };
     const held = await whyHeld(pass, setting, found);
     if (held !== undefined) return { field, state: 'held', mark, message: held };
@@ -86,6 +86,11 @@ async function writeSetting(pass: BucketPass, setting: WantedSetting): Promise<S
     if (!isRefusal(error)) throw error;
     return { field, state: hasReason(error, 'SetByAdministrator') ? 'restricted' : 'refused', mark, message: error.message };
   }
+}
+
+function whyDenied(pass: BucketPass, field: string, found: string): string | undefined {
+  if (field === 'objectLock') return complianceProblem(pass, found);
+  return field === 'lifecycle' ? lostPrefix(pass.bucket, found) : undefined;
 }
 
 /** Reports it if that removes a setting which the resource never applied, or omits. `found` is the stored document. */

@@ -23,7 +23,15 @@ describe('absent restrictions', () => {
 
   test('a rule that expires current objects without a filter is left out', async () => {
     const place = bucket('team', 'unfiltered');
-    const filters = [{}, { prefix: '' }, { tags: {} }, { objectSizeGreaterThan: 0 }, { allKeys: false }, { allKeys: true, prefix: 'tmp/' }];
+    const filters: object[] = [
+      {},
+      { prefix: '' },
+      { tags: {} },
+      { objectSizeGreaterThan: 0 },
+      { allKeys: false },
+      { allKeys: true, prefix: 'tmp/' },
+    ];
+    filters.push({ prefix: '', objectSizeGreaterThan: 9 });
     for (const rule of [...filters.map((filter) => ({ filter, expiration })), { expiration: { date: '2030-01-01T00:00:00Z' } }]) {
       const { conditions } = await tenants.apply(place, { lifecycle: [rule, LOGS] }, 'SettingRefused');
       assert.match(conditions?.[1]?.message ?? '', /spec\.lifecycle\[0\]\.filter\.prefix.*allKeys/);
@@ -41,6 +49,33 @@ describe('absent restrictions', () => {
     ];
     await tenants.apply(bucket('team', 'filtered'), { lifecycle });
     assert.equal((await rulesOf('filtered')).length, lifecycle.length);
+  });
+
+  test('a rule that loses its prefix stays as it was, until it says allKeys', async () => {
+    const place = bucket('team', 'widened');
+    const withFilter = (filter: object): object => ({ lifecycle: [{ filter: { ...filter, objectSizeGreaterThan: 9 }, expiration }] });
+    const prefixes = async (): Promise<unknown> =>
+      parseResponse(await readSetting(tenants.storage, place.name, 'lifecycle')).texts('Prefix');
+    await tenants.apply(place, withFilter({ prefix: 'tmp/' }));
+    const { conditions } = await tenants.apply(place, withFilter({}), 'SettingRefused');
+    assert.match(conditions?.[1]?.message ?? '', /rule-1 has lost its prefix "tmp\/"/);
+    assert.deepEqual(await prefixes(), ['tmp/']);
+    await tenants.apply(place, withFilter({ allKeys: true }));
+    assert.deepEqual(await prefixes(), []);
+  });
+
+  test('a public statement that loses its condition stays as it was, until it gets a new Sid', async () => {
+    const place = bucket('team', 'opened');
+    const statement = { Effect: 'Allow', Principal: '*', Action: 's3:ListBucket', Resource: 'arn:aws:s3:::opened' };
+    const withFields = (fields: object): object => ({ policy: { Version: '2012-10-17', Statement: [{ ...statement, ...fields }] } });
+    const listAnonymously = async (): Promise<number> => (await fetch(`http://127.0.0.1:${tenants.port}/opened`)).status;
+    await tenants.apply(place, withFields({ Condition: { IpAddress: { 'aws:SourceIp': '192.0.2.0/24' } } }));
+    for (const fields of [{}, { Condition: {} }]) {
+      await tenants.apply(place, withFields(fields), 'SettingRefused');
+      assert.equal(await listAnonymously(), 403);
+    }
+    await tenants.apply(place, withFields({ Sid: 'Everyone' }));
+    assert.equal(await listAnonymously(), 200);
   });
 
   for (const [name, other] of Object.entries({ valid: LOGS, invalid: { ...LOGS, expiration: { date: 'tomorrow' } } }))

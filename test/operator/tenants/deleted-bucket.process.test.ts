@@ -56,6 +56,16 @@ describe('a deleted bucket resource', () => {
       assert.equal(await tenants.storage.s3({ method: 'GET', path: `/${name}/object` }), 'content');
     });
 
+  test('gets its finalizer back at once after it was replaced', async () => {
+    const [place, { store }] = [bucket('team', 'replaced'), tenants.kube];
+    await tenants.apply(place, { policy: policyOf('replaced'), lifecycle });
+    const object = store.get(place) ?? assert.fail('no resource');
+    store.put(place, { ...object, metadata: { ...object.metadata, finalizers: [] } });
+    await eventually(() => store.get(place)?.metadata?.finalizers?.length === 1);
+    await remove(place);
+    assert.deepEqual(await inEffect('replaced'), ['deny']);
+  });
+
   test('ends them without its status', async () => {
     const place = bucket('team', 'restored');
     await tenants.apply(place, { policy: policyOf('restored'), lifecycle });
