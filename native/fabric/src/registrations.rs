@@ -103,7 +103,7 @@ impl Registrations {
         self.check(kind)?;
         let number = self.numbers.get() + 1;
         self.numbers.set(number);
-        // The key is all that protects a region from whoever reaches the endpoint. A NIC ignores this one and chooses its own.
+        // The key is all that protects a region from any host that reaches the endpoint. A NIC ignores this one and chooses its own.
         let requested_key = blocking::random_u64();
         let mut region = null_mut();
         let attributes = abi::MemoryAttributes {

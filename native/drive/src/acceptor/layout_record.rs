@@ -21,7 +21,8 @@
 //! placementEpoch, moves   once objects have moved; for each unfinished move, its epoch and the sets' weights before it
 //! retiredSets             the ids of sets whose decommission has begun
 //! members   for each: id, address, incarnation
-//! writer    the member that had this drive: id, name, incarnation, the paths of its drives and, if it has any, of its spares
+//! writer    the member that had this drive: id, name, incarnation, the paths of its drives and, if it has any, of its spares;
+//!           restrictsRdmaClients, if it served RDMA clients only in some networks
 //! ```
 
 use crate::acceptor::Acceptor;
