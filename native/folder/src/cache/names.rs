@@ -1,5 +1,6 @@
 //! The names of one folder, in the order of a list. Those of subfolders end with a slash.
 
+use crate::fault::is_absent;
 use crate::name::is_shown;
 use openlake_io::{Entry, EntryKind};
 use std::collections::BTreeSet;
@@ -108,7 +109,12 @@ pub(crate) fn listed_name(folder: &Entry, name: &[u8], kind: Option<EntryKind>) 
     if !is_shown(name) {
         return None;
     }
-    match kind.or_else(|| folder.status_of(name).ok().map(|status| status.kind))? {
+    let examine = || match folder.status_of(name) {
+        Ok(status) => Some(status.kind),
+        // A list reports the error when it describes the file.
+        Err(error) => (!is_absent(&error)).then_some(EntryKind::File),
+    };
+    match kind.or_else(examine)? {
         EntryKind::File => Some(name.into()),
         EntryKind::Folder => Some([name, b"/"].concat().into()),
         EntryKind::Other => None,

@@ -60,6 +60,7 @@ impl Objects for Folder {
         key: &Bytes,
         version: Option<VersionId>,
         range: Option<Range>,
+        _has_if_match: bool,
     ) -> Result<(ObjectInfo, u64, u64, FileReader), StoreError> {
         must_be_null(version)?;
         let key = key.clone();

@@ -1,6 +1,5 @@
 //! A page of a list, with common prefixes.
 
-use crate::fault::fault;
 use crate::list::walk::Walk;
 use crate::shared::Shared;
 use bytes::Bytes;
@@ -34,7 +33,7 @@ pub(crate) fn list(shared: &Shared, listing: &Listing) -> Result<ListPage, Store
     let began = shared.lists.take(&position(&listing.after)).unwrap_or_else(uptime);
     let mut walk = Walk::begin(shared, &listing.prefix, &start, began)?;
     let mut last = None;
-    while let Some(key) = walk.next(|key| common_prefix(listing, key).is_some()).map_err(fault)? {
+    while let Some(key) = walk.next(|key| common_prefix(listing, key).is_some())? {
         if page.rows.len() + page.prefixes.len() == listing.limit {
             page.next = last;
             if let Some(next) = &page.next {

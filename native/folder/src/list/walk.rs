@@ -6,7 +6,7 @@
 use crate::attributes::{describe, label_of};
 use crate::cache::name_cache::Cursor;
 use crate::cache::names::listed_name;
-use crate::fault::{fault, is_absent};
+use crate::fault::{fault, is_absent, refusal};
 use crate::name::{KEY_BYTES, Place};
 use crate::shared::Shared;
 use openlake_drive::behind_prefix;
@@ -14,6 +14,9 @@ use openlake_io::{Entry, EntryKind};
 use openlake_object::{ObjectInfo, StoreError};
 use std::io;
 use std::time::Duration;
+
+/// Only root can read this folder of a file system's root, and it has none of the user's files.
+const LOST_AND_FOUND: &[u8] = b"lost+found";
 
 /// A place in the folder.
 pub(crate) struct Walk<'walk> {
@@ -48,7 +51,7 @@ impl<'walk> Walk<'walk> {
         let end = prefix.iter().rposition(|byte| *byte == b'/');
         let path = end.map_or(&b""[..], |end| &prefix[..=end]);
         if let Some(folder) = open(shared, path)? {
-            walk.enter(folder, path.to_vec()).map_err(fault)?;
+            walk.enter(folder, path).map_err(unlistable(path))?;
         }
         Ok(walk)
     }
@@ -57,16 +60,17 @@ impl<'walk> Walk<'walk> {
         self.from = from.to_vec();
     }
     /// The next key. A subfolder for whose path `is_grouped` holds is not entered: its path represents all its keys.
-    pub(crate) fn next(&mut self, is_grouped: impl Fn(&[u8]) -> bool) -> io::Result<Option<Vec<u8>>> {
+    pub(crate) fn next(&mut self, is_grouped: impl Fn(&[u8]) -> bool) -> Result<Option<Vec<u8>>, StoreError> {
         while let Some(Level { folder, path, names }) = self.levels.last_mut() {
             if self.from == *path && !path.is_empty() {
                 self.from.push(0);
-                if path.len() <= KEY_BYTES && label_of(folder, &folder.status()?).is_some() {
+                if path.len() <= KEY_BYTES && label_of(folder, &folder.status().map_err(fault)?).is_some() {
                     return Ok(Some(path.clone()));
                 }
             }
             let first = name_in(path, &self.from).map(|from| self.shared.names.first_from(names, folder, from));
-            let key = first.transpose()?.flatten().map(|name| [&path[..], &name].concat());
+            let first = first.transpose().map_err(unlistable(path))?.flatten();
+            let key = first.map(|name| [&path[..], &name].concat());
             let Some(key) = key.filter(|key| key.starts_with(self.prefix)) else {
                 self.from = behind_prefix(path)
                     .map_or_else(Vec::new, Vec::from)
@@ -77,23 +81,21 @@ impl<'walk> Walk<'walk> {
             let Some(name) = key[path.len()..].strip_suffix(b"/") else {
                 self.from = [&key[..], b"\0"].concat();
                 // No request could name a longer key. `describe` finds out whether a file exists, but a common prefix is not described.
-                if key.len() <= KEY_BYTES && (!is_grouped(&key) || is_file(folder, &key[path.len()..])) {
+                if key.len() <= KEY_BYTES && (!is_grouped(&key) || may_be_file(folder, &key[path.len()..])) {
                     return Ok(Some(key));
                 }
                 continue;
             };
             let behind = [&key[..key.len() - 1], b"0"].concat();
-            match subfolder(folder, name, key.len())? {
-                Some(below) if key >= self.from && is_grouped(&key) => {
-                    self.from = behind;
-                    if has_object(&below, key.len())? {
-                        return Ok(Some(key));
-                    }
+            if key >= self.from && is_grouped(&key) {
+                self.from = behind;
+                if may_have_object(folder, name, key.len()).map_err(fault)? {
+                    return Ok(Some(key));
                 }
-                Some(below) => match self.enter(below, key) {
-                    Err(error) if error.kind() == io::ErrorKind::PermissionDenied => self.from = behind,
-                    entered => entered?,
-                },
+                continue;
+            }
+            match subfolder(folder, name, key.len()).map_err(unlistable(&key))? {
+                Some(below) => self.enter(below, &key).map_err(unlistable(&key))?,
                 None => self.from = behind,
             }
         }
@@ -115,19 +117,21 @@ impl<'walk> Walk<'walk> {
                 Ok(Some(describe(&status, self.shared.labels.unverified(&file, &status))))
             }
             // It is there all the same.
-            Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
-                Ok(folder.status_of(name).ok().map(|status| describe(&status, None)))
-            }
+            Err(error) if is_denied(&error) => match folder.status_of(name) {
+                Err(error) if is_absent(&error) => Ok(None),
+                status => Ok(Some(describe(&status.map_err(unlistable(path))?, None))),
+            },
             Err(error) if is_absent(&error) => Ok(None),
             Err(error) => Err(fault(error)),
         }
     }
-    fn enter(&mut self, folder: Entry, path: Vec<u8>) -> io::Result<()> {
-        if self.from < path {
-            self.from.clone_from(&path);
+    fn enter(&mut self, folder: Entry, path: &[u8]) -> io::Result<()> {
+        if *self.from < *path {
+            self.from = path.to_vec();
         }
-        if let Some(from) = name_in(&path, &self.from) {
+        if let Some(from) = name_in(path, &self.from) {
             let names = self.shared.names.open(&folder, from, self.began)?;
+            let path = path.to_vec();
             self.levels.push(Level { folder, path, names });
         }
         Ok(())
@@ -140,16 +144,46 @@ fn name_in<'key>(path: &[u8], key: &'key [u8]) -> Option<&'key [u8]> {
     Some(rest.iter().position(|byte| *byte == b'/').map_or(rest, |slash| &rest[..=slash]))
 }
 
-fn is_file(folder: &Entry, name: &[u8]) -> bool {
-    folder.status_of(name).is_ok_and(|status| status.kind == EntryKind::File)
+fn is_denied(error: &io::Error) -> bool {
+    error.kind() == io::ErrorKind::PermissionDenied
 }
 
-/// `None`: it was removed in the meantime, is not readable by this process, or its path is too long for a key.
-fn subfolder(folder: &Entry, name: &[u8], path_bytes: usize) -> io::Result<Option<Entry>> {
-    match folder.folder(name) {
-        Err(error) if is_absent(&error) || error.kind() == io::ErrorKind::PermissionDenied => Ok(None),
-        below => Ok((path_bytes <= KEY_BYTES).then_some(below?)),
+/// A list without the keys of this folder would make `sync --delete` remove their copies.
+fn unlistable(path: &[u8]) -> impl Fn(io::Error) -> StoreError {
+    move |error| {
+        if !is_denied(&error) {
+            return fault(error);
+        }
+        let path = String::from_utf8_lossy(if path.is_empty() { b"./" } else { path });
+        let text = format!(
+            "The server may not read the directory '{path}', so the listing would be incomplete. Give its user read and execute \
+             permission there, or list another prefix."
+        );
+        refusal("AccessDenied", text)
     }
+}
+
+/// A file that cannot be examined counts as one.
+fn may_be_file(folder: &Entry, name: &[u8]) -> bool {
+    let status = folder.status_of(name);
+    status.map_or_else(|error| !is_absent(&error), |status| status.kind == EntryKind::File)
+}
+
+/// `None`: it was removed in the meantime, its path is too long for a key, or it is an unreadable `lost+found`.
+fn subfolder(folder: &Entry, name: &[u8], path_bytes: usize) -> io::Result<Option<Entry>> {
+    if path_bytes > KEY_BYTES {
+        return Ok(None);
+    }
+    match folder.folder(name) {
+        Err(error) if is_absent(&error) || is_denied(&error) && name == LOST_AND_FOUND => Ok(None),
+        below => below.map(Some),
+    }
+}
+
+/// An unreadable subfolder is shown as a common prefix, so that a client that descends into it gets an error.
+fn may_have_object(folder: &Entry, name: &[u8], path_bytes: usize) -> io::Result<bool> {
+    let found = subfolder(folder, name, path_bytes).and_then(|below| below.map_or(Ok(false), |below| has_object(&below, path_bytes)));
+    found.or_else(|error| if is_denied(&error) { Ok(true) } else { Err(error) })
 }
 
 /// Whether a folder is an object or has one at any depth. Stops at the first.
@@ -162,16 +196,13 @@ fn has_object(folder: &Entry, path_bytes: usize) -> io::Result<bool> {
         if let Some(listed) = listed_name(folder, name, kind) {
             let key_bytes = path_bytes + listed.len();
             found = match listed.ends_with(b"/") {
-                true => subfolder(folder, name, key_bytes).and_then(|below| below.map_or(Ok(false), |below| has_object(&below, key_bytes))),
+                true => may_have_object(folder, name, key_bytes),
                 false => Ok(key_bytes <= KEY_BYTES),
             };
         }
         !matches!(found, Ok(false))
     });
-    match read {
-        Err(error) if error.kind() == io::ErrorKind::PermissionDenied => Ok(false),
-        read => read.and(found),
-    }
+    read.and(found)
 }
 
 /// Opens the folder that contains all keys with this prefix. It may be missing, but the served folder must exist.
@@ -184,6 +215,6 @@ fn open(shared: &Shared, path: &[u8]) -> Result<Option<Entry>, StoreError> {
     let open = |folder: Entry, name: &&[u8]| folder.folder(name);
     match place.folders.iter().chain([&place.name]).try_fold(root, open) {
         Err(error) if is_absent(&error) => Ok(None),
-        folder => folder.map(Some).map_err(fault),
+        folder => folder.map(Some).map_err(unlistable(path)),
     }
 }

@@ -1,9 +1,12 @@
-//! Lists of large folders that are written to meanwhile, and of paths that are too long for keys.
+//! Lists of large folders that are written to meanwhile, of unreadable folders, and of paths that are too long for keys.
 
 use crate::support::{BUCKET, World};
 use bytes::Bytes;
 use openlake_object::{ListPage, Listing};
 use std::collections::BTreeSet;
+use std::fs::{Permissions, set_permissions};
+use std::os::unix::fs::PermissionsExt;
+use std::process::Command;
 
 fn page(world: &World, prefix: &str, delimiter: &str, after: &Bytes, limit: usize) -> ListPage {
     let prefix = Bytes::copy_from_slice(prefix.as_bytes());
@@ -105,4 +108,44 @@ fn a_path_that_is_too_long_for_a_key_is_not_listed() {
     }
     assert_eq!(first_page(&world, "", ""), [longest.as_str()]);
     assert_eq!(first_page(&world, &deep, "/"), [longest]);
+}
+
+/// Runs the current test again in a process that file permissions apply to, even if it is root's.
+fn repeat_without_capabilities() {
+    let output = Command::new("setpriv")
+        .arg("--bounding-set=-dac_override,-dac_read_search")
+        .arg(std::env::current_exe().expect("the test program"))
+        .args(["--exact", std::thread::current().name().expect("the test's name")])
+        .env("OPENLAKE_TEST_REPEATED", "yes")
+        .output()
+        .expect("setpriv");
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success() && text.contains(" 1 passed"), "{text}");
+}
+
+#[test]
+fn a_list_fails_instead_of_omitting_an_unreadable_folder() {
+    let world = World::new();
+    for key in ["a", "lost+found/1", "outer/private/b", "z"] {
+        world.put(key, b"").expect("stored");
+    }
+    let set_mode = |path, mode| set_permissions(world.path(path), Permissions::from_mode(mode)).expect("chmod");
+    set_mode("lost+found", 0);
+    if std::fs::read_dir(world.path("lost+found")).is_ok() && std::env::var_os("OPENLAKE_TEST_REPEATED").is_none() {
+        return repeat_without_capabilities();
+    }
+    assert_eq!(world.keys(), ["a", "outer/private/b", "z"]);
+    for mode in [0o000, 0o100, 0o400] {
+        set_mode("outer/private", mode);
+        for (prefix, delimiter) in [("", ""), ("outer/", ""), ("outer/private/", "/")] {
+            let listing = Listing::new(prefix.as_bytes(), delimiter.as_bytes(), b"", 1000);
+            let error = world.runtime.run(world.folder.list(BUCKET, listing)).expect_err("it is incomplete");
+            assert!(error.to_string().contains("'outer/private/'"), "{mode:o}: {error}");
+        }
+        assert_eq!(first_page(&world, "", "/"), ["a", "z", "outer/"]);
+        assert_eq!(first_page(&world, "outer/", "/"), ["outer/private/"]);
+        assert_eq!(first_page(&world, "z", ""), ["z"]);
+    }
+    set_mode("outer/private", 0o700);
+    set_mode("lost+found", 0o700);
 }

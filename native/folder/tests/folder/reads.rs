@@ -15,7 +15,7 @@ fn read_while(world: &World, edit: impl FnOnce()) -> Option<Vec<u8>> {
     world.runtime.run(async {
         let (.., mut reader) = world
             .folder
-            .get(Purpose::Reply, BUCKET, &Bytes::from_static(b"file"), None, None)
+            .get(Purpose::Reply, BUCKET, &Bytes::from_static(b"file"), None, None, false)
             .await
             .expect("get");
         let mut bytes = reader.next().await.expect("a piece").expect("bytes").to_vec();

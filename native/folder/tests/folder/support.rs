@@ -70,7 +70,7 @@ impl World {
     pub fn get(&self, key: &str) -> Result<(ObjectInfo, Vec<u8>), StoreError> {
         let key = Bytes::copy_from_slice(key.as_bytes());
         self.runtime.run(async {
-            let (info, _, _, mut reader) = self.folder.get(Purpose::Reply, BUCKET, &key, None, None).await?;
+            let (info, _, _, mut reader) = self.folder.get(Purpose::Reply, BUCKET, &key, None, None, false).await?;
             let mut bytes = Vec::new();
             while let Some(piece) = reader.next().await {
                 bytes.extend_from_slice(&piece?);
