@@ -53,8 +53,11 @@ export const Io = Type.Object(
     memory_bytes: Type.Integer({ minimum: MINIMUM_MEMORY_BYTES, default: DEFAULT_MEMORY_BYTES, unit: 'bytes' }),
     /** How long a drive must be failed or missing before a [spare drive](docs/operating/drives.md#spare-drives) replaces it. */
     spare_delay_ms: Type.Optional(Type.Integer({ minimum: 0, maximum: 604_800_000, unit: 'ms', fallback: 600_000 })),
-    /** Bytes that [cache buckets](docs/operating/cache-sizing.md#drive-endurance) may write to each drive in a day. 0: no limit. */
-    cache_bytes_per_day: Type.Optional(Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER, unit: 'bytes', fallback: 0 })),
+    /**
+     * Bytes that [cache buckets](docs/operating/cache-sizing.md#drive-endurance) may write to each drive in a day. If absent, half of the
+     * drive's capacity, and at least 500 GB. 0: no limit.
+     */
+    cache_bytes_per_day: Type.Optional(Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER, unit: 'bytes' })),
     /**
      * Which drives [discard their free space](docs/concepts/space.md#discards). `auto`: raw devices. `always`: also directories, whose
      * files then no longer reserve it. `never`: none.

@@ -102,7 +102,9 @@ const Io = Type.Object(
         maxLength: 20,
         nodeKey: 'io.cache_bytes_per_day',
         expected: 'a size such as 4TB, 2Ti or a number in quotes',
-        description: 'Bytes that cache buckets may write to each drive in a day, such as `4TB`. Defaults to no limit.',
+        description:
+          'Bytes that cache buckets may write to each drive in a day, such as `4TB`, or `"0"` for no limit. ' +
+          'Defaults to half of its capacity, and at least 500 GB.',
       }),
     ),
     discard: Type.Optional(

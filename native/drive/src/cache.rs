@@ -86,8 +86,9 @@ impl CacheBuckets {
             write_limit: RefCell::default(),
         }
     }
-    /// Limits the bytes written to the device. 0: no limit.
-    pub fn set_bytes_per_day(&self, bytes: u64) {
+    /// Limits the bytes written to the device. 0: no limit. `None`: by its capacity.
+    pub fn set_bytes_per_day(&self, bytes: Option<u64>, capacity_bytes: u64) {
+        let bytes = bytes.unwrap_or_else(|| write_limit::default_bytes_per_day(capacity_bytes));
         self.write_limit.borrow_mut().set(bytes);
     }
     /// The counters of all buckets, by id.

@@ -216,9 +216,10 @@ impl Drive {
             borrowed_bytes: parts.loans.borrowed_bytes(),
         }
     }
-    /// Limits the bytes that cache buckets write to the device in a day. 0: no limit.
-    pub fn set_cache_bytes_per_day(&self, bytes: u64) {
-        self.handle.parts.cache.set_bytes_per_day(bytes);
+    /// Limits the bytes that cache buckets write to the device in a day. 0: no limit. `None`: by its capacity.
+    pub fn set_cache_bytes_per_day(&self, bytes: Option<u64>) {
+        let parts = &self.handle.parts;
+        parts.cache.set_bytes_per_day(bytes, parts.io.geometry().capacity_bytes());
     }
     /// Discards free space from the time that the drive serves, if the options apply to it. Without this call it discards nothing.
     pub fn start_discards(&self, options: DiscardOptions) {

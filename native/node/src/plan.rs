@@ -51,9 +51,9 @@ pub struct NodeSettings {
     pub numa_affinity: bool,
     #[serde(rename = "io.spare_delay_ms", default)]
     pub spare_delay_ms: u64,
-    /// For each drive; 0: no limit.
-    #[serde(rename = "io.cache_bytes_per_day", default)]
-    pub cache_bytes_per_day: u64,
+    /// For each drive; 0: no limit. `None`: by the drive's capacity.
+    #[serde(rename = "io.cache_bytes_per_day")]
+    pub cache_bytes_per_day: Option<u64>,
     #[serde(rename = "io.discard", with = "DiscardModeName", default)]
     pub discard: DiscardMode,
     /// For each drive; 0: no limit.

@@ -8,6 +8,12 @@ use std::time::Duration;
 
 const DAY_MS: u128 = 24 * 3600 * 1000;
 
+/// Half a drive write a day leaves the rest of a usual rating to durable data. The minimum keeps trials on small files unaffected.
+pub(super) fn default_bytes_per_day(capacity_bytes: u64) -> u64 {
+    const MIN_BYTES: u64 = 500_000_000_000;
+    MIN_BYTES.max(capacity_bytes / 2)
+}
+
 #[derive(Default)]
 pub(super) struct WriteLimit {
     /// 0: no limit.
@@ -54,5 +60,20 @@ impl WriteLimit {
                 *spent > 0
             });
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn by_default_a_day_of_caching_writes_half_of_the_drive() {
+        const GB: u64 = 1_000_000_000;
+        let mut limit = WriteLimit::default();
+        limit.set(default_bytes_per_day(7680 * GB));
+        let taken = (0..24 * 3600).filter(|second| limit.take(1, 1, GB, Duration::from_secs(*second)));
+        // The allowance of one more hour is there at the start.
+        assert_eq!(taken.count(), 3840 + 160 - 1);
     }
 }

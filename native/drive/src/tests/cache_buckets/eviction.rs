@@ -176,7 +176,7 @@ fn abandoned_staged_bytes_give_way() {
 #[test]
 fn the_daily_limit_declines_writes_and_refills_by_the_hour() {
     simulate(async |client| {
-        client.drive.set_cache_bytes_per_day(24 * 2 * BLOCK as u64);
+        client.drive.set_cache_bytes_per_day(Some(24 * 2 * BLOCK as u64));
         client.sleep(7200).await;
         client.fill(&["a", "b", "c", "a"]).await;
         assert_eq!(client.objects().await, ["b"]);

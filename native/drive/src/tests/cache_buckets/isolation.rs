@@ -93,7 +93,7 @@ fn a_full_bucket_leaves_the_slow_write_of_another_alone() {
 fn each_bucket_has_its_part_of_the_daily_limit_and_gets_what_others_leave() {
     simulate(async |client| {
         unlimited(&client);
-        client.drive.set_cache_bytes_per_day(24 * 8 * BLOCK as u64);
+        client.drive.set_cache_bytes_per_day(Some(24 * 8 * BLOCK as u64));
         client.objects().await;
         let flood = async |numbers: std::ops::Range<usize>| {
             let mut stored = 0;
