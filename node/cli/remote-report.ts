@@ -30,7 +30,7 @@ function copyRows({ guardsFetched, keepsCached, provesByDownload }: Link, { guar
   if (guardsFetched === undefined) return [];
   return [
     ['Guard:', guardsFetched ? 'All' : 'Uploads'],
-    ...(guardInherited ? [['', 'inherited from an earlier release: imports follow a few losses, until you set --guard All']] : []),
+    ...(guardInherited ? [['', 'inherited from an earlier release: imports follow remote expirations, until you set --guard All']] : []),
     ['Eviction:', keepsCached ? 'KeepCached' : 'LeastRecentlyUsed'],
     ['Proof:', provesByDownload ? 'Download' : 'Checksum'],
   ];

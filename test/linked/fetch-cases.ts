@@ -50,6 +50,19 @@ export function fetchCases(linked: LinkedCluster): void {
     await local.assertHolds({ hit: 'newer', stub: 'newer', added: 'new', listed: 'new' });
   });
 
+  void test('a download in ranges does not join a cached part to those of a later version', async () => {
+    const [older, newer] = [randomBytes(LARGE_BYTES), randomBytes(LARGE_BYTES)];
+    const pair = await Pair.create(linked, 'ranges', { large: older });
+    await pair.link('ReadOnly');
+    const start = async (headers = {}) => (await pair.local.must('GET', 'large', { headers: { range: 'bytes=0-99', ...headers } })).body;
+    const etag = await pair.local.header('large', 'etag');
+    assert.deepEqual(await start(), older.subarray(0, 100));
+    await pair.remote.put({ large: newer });
+    const requests = pair.requests().length;
+    assert.deepEqual([await start({ 'if-match': etag }), pair.requests().length], [older.subarray(0, 100), requests]);
+    assert.deepEqual(await start(), newer.subarray(0, 100));
+  });
+
   void test('64 readers on all nodes cause one fetch', async () => {
     const body = randomBytes(MIB / 4);
     const pair = await Pair.create(linked, 'crowd', { key: body });

@@ -124,12 +124,14 @@ export function lossCases(linked: LinkedCluster): void {
     assert.equal(await pair.local.text('0'), 'corrected');
   });
 
-  test('a change at the remote that keeps the metadata is imported, also over an evicted object', async () => {
+  test('a change at the remote that keeps the metadata is found, also over an evicted object', async () => {
     const pair = await backedUp('stamped', { ...randomObjects('other/', 20, 10), latest: 'step-100', evicted: 'step-100' }, 'WriteBack');
     await pair.run('evict', '/evicted');
     for (const key of ['latest', 'evicted'])
       await pair.remote.put({ [key]: 'step-200' }, { [STAMP]: await pair.remote.header(key, STAMP) });
-    for (const command of ['sync', 'warm', 'unlink']) await pair.run(command);
+    assert.match(await pair.refused('sync'), /has other versions of 2/);
+    await pair.run('sync', '--force');
+    for (const command of ['warm', 'unlink']) await pair.run(command);
     await pair.local.assertServes({ latest: 'step-200', evicted: 'step-200' });
     assert.equal(await pair.local.header('evicted', 'etag'), await pair.remote.header('evicted', 'etag'));
   });
@@ -147,7 +149,10 @@ export function lossCases(linked: LinkedCluster): void {
     const [[good], [, ruined]] = [await write('good'), await write('ruined')];
     await remote.must('PUT', 'copied', { headers: { 'x-amz-copy-source': `/${remote.name}/team/copied?versionId=${good}` } });
     await remote.must('DELETE', 'undeleted', { query: `versionId=${ruined}` });
-    for (const command of ['sync', 'flush']) await pair.run(command);
+    await pair.refused('sync');
+    await pair.run('flush');
+    await local.assertServes({ copied: 'ruined', undeleted: 'ruined' });
+    await pair.run('sync', '--force');
     for (const bucket of [remote, local]) await bucket.assertServes({ copied: 'good', undeleted: 'good' });
   });
 

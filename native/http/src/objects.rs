@@ -80,6 +80,7 @@ pub trait Objects: Clone + 'static {
         0
     }
     /// Opens an object, the newest version or the one named: its metadata, the range that is sent as (first, length), and its body.
+    /// `has_if_match`: the request fails unless the object has the ETag that it names.
     fn get(
         &self,
         purpose: Purpose,
@@ -87,6 +88,7 @@ pub trait Objects: Clone + 'static {
         key: &Bytes,
         version: Option<VersionId>,
         range: Option<Range>,
+        has_if_match: bool,
     ) -> impl Future<Output = Result<(ObjectInfo, u64, u64, Self::Reader), StoreError>>;
     /// The newest versions of those keys that can be read together. The others need [`Objects::get`].
     fn get_small(&self, _bucket: BucketView, _keys: &[Bytes]) -> impl Future<Output = Vec<Option<SmallObject<Self::Reader>>>> {
@@ -257,8 +259,9 @@ impl Objects for LinkedStore {
         key: &Bytes,
         version: Option<VersionId>,
         range: Option<Range>,
+        has_if_match: bool,
     ) -> Result<(ObjectInfo, u64, u64, ObjectBody), StoreError> {
-        LinkedStore::get_for(self, purpose, bucket, key, version, range).await
+        LinkedStore::get_with(self, purpose, bucket, (key, version), range, has_if_match).await
     }
     async fn encryption_of_new(
         &self,

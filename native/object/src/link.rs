@@ -48,7 +48,6 @@ mod fetch {
     pub mod fetched_parts;
     pub mod range_checksum;
     pub mod read;
-    pub mod revalidation;
     pub mod warm;
 }
 

@@ -149,7 +149,7 @@ export function deletesMore(link: Link, other: Link | undefined): boolean {
 
 /** A spec without `guard` accepts either value, and its requests leave that to the nodes. */
 function isInEffect(wanted: Link, { link: stored, status }: LinkedBucket): boolean {
-  // An inherited All follows a few losses, which the one that a spec asks for does not.
+  // An inherited All follows expirations, which the one that a spec asks for does not.
   if (status.guardInherited && wanted.guardsFetched !== undefined) return false;
   return isDeepStrictEqual(withStoredGuard(wanted, stored), stored);
 }

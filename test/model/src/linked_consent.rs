@@ -2,22 +2,21 @@
 //! mode, guard, expiration and endpoint, applies its manifest again, and ends holds.
 //!
 //! Each step asks the product's table what to do, and `History` keeps apart from that what the administrator has agreed to.
-//! **No last copy of a guarded object is dropped without consent that was given for this mode.** An import is one step here:
-//! `linked_trust` covers its passes.
+//! **No last copy of a guarded object is dropped without consent that was given for this mode.** That is a forced import or a
+//! confirmed expiration, however few objects are affected. An import is one step here: `linked_trust` covers its progress.
 
 use crate::link_decision::compare::{Comparison, Ours, Theirs, compare};
-use crate::link_decision::table::{
-    Action, Case, Circumstances, Contents, Guard, Losses, Origin, Purpose, Trigger, is_confirmed_after_change,
-};
+use crate::link_decision::table::{Action, Case, Contents, Guard, Origin, Purpose, is_confirmed_after_change};
 use crate::reachable::{changed, reachable};
 
-/// With so many guarded objects, one loss is below the thresholds, and two are above them.
 const KEYS: usize = 3;
 
 /// A mutation, with the rule that it breaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Bug {
     None,
+    /// An import takes a single loss for intended.
+    FollowsSingleLoss,
     /// An expiration stays confirmed when the mode or the endpoint changes.
     InheritsExpiration,
     /// An expiration without a recorded mode counts as confirmed.
@@ -26,7 +25,7 @@ pub enum Bug {
     ManifestConfirms,
     /// Any forced import confirms it.
     ForceConfirms,
-    /// The guard `All` only makes fetched copies count.
+    /// The guard `All` follows expirations.
     AllIsLenient,
     /// A forced change of the endpoint guards no copies.
     TrustsNewEndpoint,
@@ -70,8 +69,6 @@ struct History {
 struct State {
     options: Options,
     is_confirmed: bool,
-    is_held: bool,
-    is_wary: bool,
     local: [Option<LocalCopy>; KEYS],
     is_at_remote: [bool; KEYS],
     /// The remote has a further object, so it is not empty.
@@ -114,8 +111,6 @@ fn first_states(bug: Bug) -> Vec<State> {
                     has_expiration,
                 },
                 is_confirmed: is_recorded || bug == Bug::TrustsStoredExpiration,
-                is_held: false,
-                is_wary: false,
                 local: are_uploaded.map(|is_uploaded| Some(copy(is_uploaded))),
                 is_at_remote: [true; KEYS],
                 has_other: true,
@@ -148,8 +143,8 @@ fn successors(bug: Bug, state: &State) -> Vec<State> {
         for guard in [Guard::Uploads, Guard::All] {
             step(&|state| state.link(bug, Options { guard, ..known }, false));
         }
-        for trigger in [Trigger::Automatic, Trigger::Sync, Trigger::ForcedSync] {
-            step(&|state| state.import(bug, trigger));
+        for is_forced in [false, true] {
+            step(&|state| state.import(bug, is_forced));
         }
         (0..KEYS).for_each(|key| step(&|state| state.evict(bug, key)));
     }
@@ -216,15 +211,9 @@ impl State {
     }
 
     /// Whether the administrator has agreed that the guarded objects which the remote lacks are dropped without force.
-    fn has_consent(&self, counts_thresholds: bool) -> bool {
-        if self.options.guard == Guard::All || self.contents() == Contents::Empty {
-            return false;
-        }
-        if self.has_expired() {
-            return self.history.consented_mode == Some(self.options.mode);
-        }
-        let lost = (0..KEYS).filter(|key| self.is_guarded(*key) && !self.is_at_remote[*key]);
-        counts_thresholds && lost.count() == 1 && !self.is_held && !self.is_wary
+    fn has_consent(&self) -> bool {
+        let follows_expirations = self.options.guard != Guard::All && self.contents() != Contents::Empty;
+        follows_expirations && self.has_expired() && self.history.consented_mode == Some(self.options.mode)
     }
 
     /// `moves`: it is forced, and accepts another endpoint.
@@ -233,7 +222,6 @@ impl State {
         let keeps_both = known.mode == wanted.mode && !moves;
         let was_confirmed = (known.has_expiration && bug != Bug::ManifestConfirms).then_some(self.is_confirmed);
         self.is_confirmed = is_confirmed_after_change(was_confirmed, keeps_both || bug == Bug::InheritsExpiration);
-        self.is_wary |= wanted.mode != Mode::Backup && (known.mode == Mode::Backup || moves);
         if !known.has_expiration {
             self.history.consented_mode = Some(wanted.mode);
         } else if moves {
@@ -247,45 +235,24 @@ impl State {
         }
     }
 
-    fn import(&mut self, bug: Bug, trigger: Trigger) {
+    fn import(&mut self, bug: Bug, is_forced: bool) {
         let before = *self;
-        let mut counted = Vec::new();
+        let mut lost = Vec::new();
         for (key, copy) in before.copies() {
             match before.case(bug, copy).action(Purpose::Import, before.comparison(key)) {
                 Action::Adopt => self.note_verified(bug, key),
-                Action::Follow => self.drop_copy(key, !before.is_guarded(key) || before.has_consent(false)),
-                action => {
-                    self.is_wary |= action == Action::Hold;
-                    counted.push((key, copy));
-                }
+                Action::Follow => self.drop_copy(key, !before.is_guarded(key) || before.has_consent()),
+                _ => lost.push((key, copy)),
             }
         }
-        if counted.iter().any(|(key, _)| !before.is_guarded(*key)) {
+        if lost.iter().any(|(key, _)| !before.is_guarded(*key)) {
             self.violation = Some("a verified copy does not follow the remote");
         }
-        let is_guarded = |(_, copy): &(usize, LocalCopy)| before.case(bug, *copy).is_guarded();
-        let losses = Losses {
-            missing: counted.len() as u64,
-            out_of: Some((before.copies().into_iter().filter(is_guarded).count() as u64, 0)),
-            is_whole_bucket: true,
-            ..Losses::default()
-        };
-        let circumstances = Circumstances {
-            guard: self.guard(bug),
-            contents: self.contents(),
-            is_held: self.is_held,
-            is_wary: self.is_wary,
-            is_reported: false,
-            recently_dropped: 0,
-        };
-        self.is_held = losses.are_held(trigger, circumstances);
-        if self.is_held {
+        if !is_forced && !(bug == Bug::FollowsSingleLoss && lost.len() == 1) {
             return;
         }
-        self.is_wary = false;
-        let is_forced = trigger == Trigger::ForcedSync;
-        for (key, copy) in counted {
-            self.drop_copy(key, is_forced || before.has_consent(true));
+        for (key, copy) in lost {
+            self.drop_copy(key, is_forced);
             let confirms = before.case(bug, copy).confirms_expiration(before.comparison(key));
             self.is_confirmed |= is_forced && (confirms || bug == Bug::ForceConfirms);
             if is_forced && before.has_expired() {
@@ -304,7 +271,7 @@ impl State {
     fn evict(&mut self, bug: Bug, key: usize) {
         let Some(copy) = self.local[key] else { return };
         if self.case(bug, copy).action(Purpose::Evict, self.comparison(key)) != Action::Refuse {
-            self.drop_copy(key, self.is_at_remote[key] || !self.is_guarded(key) || self.has_consent(false));
+            self.drop_copy(key, self.is_at_remote[key] || !self.is_guarded(key) || self.has_consent());
         }
     }
 
@@ -334,6 +301,5 @@ impl State {
                 _ => {}
             }
         }
-        (self.is_held, self.is_wary) = (false, false);
     }
 }

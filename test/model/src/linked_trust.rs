@@ -11,19 +11,13 @@ use crate::reachable::{can_always_reach, changed, reachable};
 const KEYS: usize = 4;
 /// The key whose object was fetched. Those before it were written here.
 const FETCHED: usize = 3;
-/// So many losses are a loss in bulk.
-const BULK: u8 = 2;
 
 /// A mutation, with the rule that it breaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Bug {
     None,
-    /// The first pass drops what it finds.
-    ImportsAtOnce,
-    /// The second pass drops more than the first has counted.
-    NoBudget,
-    /// An import follows the few differences that a repair has left.
-    HoldIsForgotten,
+    /// An import drops an upload that the remote has lost or replaced.
+    FollowsLoss,
     /// An object with our stamp is taken for our bytes.
     TrustsStamp,
     /// An older stamp is taken for a late request.
@@ -78,8 +72,7 @@ enum Record {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Import {
     Idle,
-    Counting { key: usize, losses: u8 },
-    Applying { key: usize, budget: u8 },
+    Comparing { key: usize, has_losses: bool },
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -90,11 +83,8 @@ struct State {
     import: Import,
     is_held: bool,
     // The rest is history.
-    dropped: u8,
     /// Nothing else has happened during the import.
     is_undisturbed: bool,
-    /// An import has stopped, and the difference has not been resolved since.
-    has_asked: bool,
     violation: Option<&'static str>,
 }
 
@@ -114,9 +104,7 @@ pub fn explore(faults: u8, bug: Bug) -> Result<usize, &'static str> {
         ],
         import: Import::Idle,
         is_held: false,
-        dropped: 0,
         is_undisturbed: true,
-        has_asked: false,
         violation: None,
     };
     let steps = |state: &State, next: &mut Vec<State>| {
@@ -181,17 +169,8 @@ impl State {
         };
         case.action(purpose, compare(&ours, theirs.as_ref()))
     }
-    fn is_loss(&self, bug: Bug, key: usize) -> bool {
-        self.records[key] == Record::Clean && self.action(bug, key, Purpose::Import) == Action::Count
-    }
     fn followed(&self, key: usize) -> Record {
         self.remote[key].map_or(Record::Absent, |object| Record::Stub(object.etag))
-    }
-    fn drop_local(&mut self, key: usize) {
-        (self.records[key], self.dropped) = (self.followed(key), self.dropped + 1);
-        if self.dropped >= BULK || self.has_asked {
-            self.violation = Some("an import lost objects without asking");
-        }
     }
 }
 
@@ -273,44 +252,34 @@ fn work_on_key(bug: Bug, state: &State, key: usize, next: &mut Vec<State>) {
 fn import(bug: Bug, state: &mut State) {
     state.import = match state.import {
         Import::Idle => {
-            (state.dropped, state.is_undisturbed) = (0, true);
-            Import::Counting { key: 0, losses: 0 }
+            state.is_undisturbed = true;
+            Import::Comparing { key: 0, has_losses: false }
         }
-        Import::Counting { key: KEYS, losses: 0 } | Import::Applying { key: KEYS, .. } => {
-            if state.is_undisturbed && (0..KEYS).any(|key| state.differs(key)) {
-                state.violation = Some("a change at the remote was not imported");
+        Import::Comparing { key: KEYS, has_losses } => {
+            if state.is_undisturbed && !has_losses && (0..KEYS).any(|key| state.differs(key)) {
+                state.violation = Some("a change at the remote was neither imported nor reported");
             }
-            (state.is_held, state.has_asked) = (false, false);
-            Import::Idle
-        }
-        Import::Counting { key: KEYS, losses } if losses >= BULK || state.is_empty() || state.is_held && bug != Bug::HoldIsForgotten => {
-            if state.is_undisturbed && state.differs(FETCHED) && !state.is_empty() {
+            if state.is_undisturbed && has_losses && state.differs(FETCHED) && !state.is_empty() {
                 state.violation = Some("a hold has kept a fetched copy");
             }
-            (state.is_held, state.has_asked) = (true, true);
+            state.is_held = has_losses;
             Import::Idle
         }
-        Import::Counting { key: KEYS, losses } => Import::Applying { key: 0, budget: losses },
-        Import::Counting { key, mut losses } => {
-            match (state.records[key], state.action(bug, key, Purpose::Import)) {
+        Import::Comparing { key, mut has_losses } => {
+            let action = match state.action(bug, key, Purpose::Import) {
+                Action::Hold if bug == Bug::FollowsLoss => Action::Follow,
+                action => action,
+            };
+            match (state.records[key], action) {
                 (Record::Absent | Record::Stub(_), _) => state.records[key] = state.followed(key),
-                (Record::Clean, Action::Follow) if key != FETCHED || state.is_empty() => {
-                    state.violation = Some("a copy was dropped uncounted")
-                }
+                (Record::Clean, Action::Follow) if key != FETCHED => state.violation = Some("an import dropped an upload"),
+                (Record::Clean, Action::Follow) if state.is_empty() => state.violation = Some("a copy was dropped for an empty remote"),
                 (Record::Clean, Action::Follow) => state.records[key] = state.followed(key),
                 (Record::Clean, Action::Upload) => state.records[key] = Record::Pending { is_asked: false },
-                (Record::Clean, Action::Count) if bug == Bug::ImportsAtOnce => state.drop_local(key),
-                (Record::Clean, Action::Count) => losses += 1,
+                (Record::Clean, Action::Hold) => has_losses = true,
                 _ => {}
             }
-            Import::Counting { key: key + 1, losses }
-        }
-        Import::Applying { key, budget } if !state.is_loss(bug, key) => Import::Applying { key: key + 1, budget },
-        Import::Applying { budget: 0, .. } if bug != Bug::NoBudget => Import::Idle,
-        Import::Applying { key, budget } => {
-            state.drop_local(key);
-            let budget = budget.saturating_sub(1);
-            Import::Applying { key: key + 1, budget }
+            Import::Comparing { key: key + 1, has_losses }
         }
     };
 }

@@ -12,6 +12,7 @@ fn each_rule_for_consent_is_needed() {
     let unasked = "a last copy was dropped without consent";
     let left_out = "the repair of an empty remote has left out a copy";
     for bug in [
+        Bug::FollowsSingleLoss,
         Bug::InheritsExpiration,
         Bug::TrustsStoredExpiration,
         Bug::ManifestConfirms,

@@ -1,5 +1,6 @@
 //! What CopyObject and UploadPartCopy have in common: the source's bytes become the body of a write, and the reply is XML.
 
+use crate::request::conditions::names_etag;
 use crate::access::object::authorize_source;
 use crate::body::copied_body::{CopiedBody, CopiedBytes};
 use crate::body::crc_etag::CrcEtag;
@@ -56,7 +57,9 @@ pub(crate) async fn open_source<O: Objects>(
         authorize_source(state, request, source, &info.metadata).await?;
         encryption::must_open(customer.as_ref(), bucket, &source.key, &info)?;
     }
-    let (info, _, length, mut reader) = match state.objects.get(Purpose::Copy, bucket, &source.key, source.version, range).await {
+    let has_if_match = names_etag(request.fields.get("x-amz-copy-source-if-match"));
+    let opening = state.objects.get(Purpose::Copy, bucket, &source.key, source.version, range, has_if_match);
+    let (info, _, length, mut reader) = match opening.await {
         Err(StoreError::InvalidRange { size }) => return Err(beyond(size)),
         Err(StoreError::IsDeleteMarker(_)) => {
             let message = "The source of a copy request may not specifically refer to a delete marker by version id.";

@@ -112,7 +112,8 @@ pub(crate) async fn fetch<O: Objects>(
     purpose: Purpose,
 ) -> Result<(ObjectInfo, u64, u64, O::Reader), Failure> {
     let version = request.version()?;
-    match state.objects.get(purpose, bucket, key, version, range).await {
+    let has_if_match = conditions::names_etag(request.fields.get("if-match"));
+    match state.objects.get(purpose, bucket, key, version, range, has_if_match).await {
         Err(StoreError::InvalidRange { size }) => {
             let info = state.objects.peek(bucket, key, version).await?;
             authorize_read(request, &info.metadata, true)?;
@@ -123,7 +124,7 @@ pub(crate) async fn fetch<O: Objects>(
                     let failure = Failure::from(StoreError::InvalidRange { size });
                     Err(failure.with_element("RangeRequested", request.fields.get("range").unwrap_or_default().to_owned()))
                 }
-                _ => Ok(state.objects.get(Purpose::Reply, bucket, key, version, None).await?),
+                _ => Ok(state.objects.get(Purpose::Reply, bucket, key, version, None, has_if_match).await?),
             }
         }
         other => Ok(other?),

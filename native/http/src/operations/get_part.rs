@@ -1,6 +1,7 @@
 //! GetObject and HeadObject with `partNumber`: one part of a multipart object. The response has the part count, so that clients can read
 //! the parts in parallel. Any other object has a single part.
 
+use crate::request::conditions::names_etag;
 use crate::access::object::authorize_read;
 use crate::errors::{Failure, code};
 use crate::message::reply::{Content, Reply};
@@ -44,7 +45,8 @@ pub(crate) async fn get_part<O: Objects>(
             return Ok(reply.with(Content::Bytes(Bytes::new())));
         }
         let range = Range::FromTo(first, first.saturating_add(length - 1));
-        match state.objects.get(purpose, bucket, key, version, Some(range)).await {
+        let has_if_match = names_etag(request.fields.get("if-match"));
+        match state.objects.get(purpose, bucket, key, version, Some(range), has_if_match).await {
             Ok((found, _, length, mut reader)) if found.version == info.version => {
                 encryption::open(customer.as_ref(), bucket, key, &found, &mut reader)?;
                 return with_body(bucket, purpose, reply, reader, length).await;

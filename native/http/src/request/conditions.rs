@@ -79,6 +79,11 @@ fn names(list: &str, etag: &str, weakly: bool) -> bool {
     })
 }
 
+/// Whether an `If-Match` header accepts only certain versions.
+pub(crate) fn names_etag(if_match: Option<&str>) -> bool {
+    if_match.is_some_and(|tags| !tags.split(',').any(is_star))
+}
+
 /// Some clients put quotes around the star.
 pub(crate) fn is_star(tag: &str) -> bool {
     unquoted(tag.trim()) == "*"

@@ -178,6 +178,7 @@ impl Objects for Memory {
         key: &Bytes,
         version: Option<VersionId>,
         range: Option<Range>,
+        _has_if_match: bool,
     ) -> Result<(ObjectInfo, u64, u64, Reader), StoreError> {
         must_be_null(version)?;
         let (info, bytes) = self.find(bucket, key)?;

@@ -1,13 +1,14 @@
-//! Objects of which only some parts are cached: they are served, but not long after the remote has replaced them.
+//! Objects of which only some parts are cached: a client never gets them together with the parts of a later version.
 
 use super::scene::{BUCKET, NODES, PART_BYTES, Scene, seconds};
-use openlake_object::{LinkOperation, LinkSettings, Mode, Range};
+use openlake_object::{LinkOperation, LinkSettings, Mode, Purpose, Range};
 use openlake_remote::Fault;
 use openlake_simulation::linked::client::settings;
 use openlake_simulation::random::Random;
 use openlake_simulation::remote::{Fate, Operation};
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::rc::Rc;
+use std::time::Duration;
 
 const SIZE: u64 = PART_BYTES + 1000;
 /// All of it is in the last part.
@@ -16,7 +17,6 @@ const TAIL: Option<Range> = Some(Range::Last(100));
 fn with_cached_tail() -> Scene {
     let mut scene = Scene::linked(Mode::ReadOnly, &[("large", SIZE)]);
     assert_eq!(read_tail(&mut scene), Some(1));
-    scene.cluster.run_for(seconds(11));
     scene
 }
 
@@ -36,52 +36,58 @@ fn a_cached_part_is_not_served_once_the_remote_has_another_version_or_none() {
     scene.remote.write("b/large", 2, SIZE);
     assert_eq!(read_tail(&mut scene), Some(2));
     scene.remote.delete("b/large");
-    scene.cluster.run_for(seconds(11));
     assert_eq!(read_tail(&mut scene), None);
 }
 
 #[test]
-fn readers_on_all_nodes_share_one_head_and_count_as_hits() {
+fn readers_on_all_nodes_share_heads_and_count_as_hits() {
     let mut scene = with_cached_tail();
+    scene.remote.set_rule(|_| Fate::SlowAnswer(seconds(1)));
     let (heads, done) = (scene.remote.count(Operation::Head), Rc::new(Cell::new(0)));
-    for node in (0..NODES).chain(0..NODES) {
+    for node in (0..NODES).cycle().take(16) {
         let done = done.clone();
         scene.spawn(node, async move |client| {
-            for _ in 0..8 {
-                assert_eq!(client.get("large", TAIL).await, Ok(Some(1)));
-                client.sleep(seconds(1)).await;
-            }
+            assert_eq!(client.get("large", TAIL).await, Ok(Some(1)));
             done.set(done.get() + 1);
         });
     }
-    scene.await_that("all readers", |_| done.get() == 2 * NODES);
-    assert_eq!(scene.remote.count(Operation::Head), heads + 1);
-    assert_eq!((hits_and_misses(&mut scene), scene.remote.downloaded_bytes()), ((64, 1), 1000));
+    scene.await_that("all readers", |_| done.get() == 16);
+    assert_eq!(scene.remote.count(Operation::Head), heads + 2);
+    assert_eq!((hits_and_misses(&mut scene), scene.remote.downloaded_bytes()), ((16, 1), 1000));
+}
+
+#[test]
+fn a_reader_does_not_rely_on_a_head_from_before_its_request() {
+    let mut scene = with_cached_tail();
+    scene.once(Operation::Head, Fate::SlowAnswer(seconds(3)));
+    let first = Rc::new(RefCell::new(None));
+    let outcome = first.clone();
+    scene.spawn(1, async move |client| drop(outcome.replace(Some(client.get("large", TAIL).await))));
+    scene.cluster.run_for(Duration::from_millis(500));
+    scene.remote.write("b/large", 2, SIZE);
+    assert_eq!((read_tail(&mut scene), first.take()), (Some(2), Some(Ok(Some(1)))));
 }
 
 #[test]
 fn a_complete_object_asks_nothing() {
     let mut scene = with_cached_tail();
     scene.operate(LinkOperation::Warm);
-    scene.cluster.run_for(seconds(11));
     let requests = scene.remote.requests(|_| true).len();
     assert_eq!((read_tail(&mut scene), scene.remote.requests(|_| true).len()), (Some(1), requests));
 }
 
 #[test]
-fn cached_parts_are_served_while_the_remote_is_slow_or_down() {
-    for fate in [Fate::SlowAnswer(seconds(8)), Fate::Refused(Fault::Unavailable)] {
-        let mut scene = with_cached_tail();
-        scene.remote.set_rule(move |_| fate);
-        let (began, heads) = (scene.cluster.now(), scene.remote.count(Operation::Head));
-        assert_eq!([read_tail(&mut scene), read_tail(&mut scene)], [Some(1); 2]);
-        assert!(scene.cluster.now().since(began) < seconds(3) / 2, "{fate:?}");
-        assert!(scene.remote.count(Operation::Head) <= heads + 3, "one request with its retries");
-        scene.remote.repair();
-        scene.remote.write("b/large", 2, SIZE);
-        scene.cluster.run_for(seconds(10));
-        assert_eq!(read_tail(&mut scene), Some(2));
-    }
+fn in_an_outage_cached_parts_are_served_only_with_if_match() {
+    let mut scene = with_cached_tail();
+    scene.remote.set_rule(|_| Fate::Refused(Fault::Unavailable));
+    let requests = scene.remote.requests(|_| true).len();
+    let length = scene.run(async |client| {
+        let (bucket, key) = (client.bucket().await?, "large".into());
+        let opened = client.store.get_with(Purpose::Reply, bucket, (&key, None), TAIL, true).await;
+        opened.map(|(_, _, length, _)| length)
+    });
+    assert_eq!((length, scene.remote.requests(|_| true).len()), (Ok(100), requests));
+    assert!(scene.run(async |client| client.get("large", TAIL).await).is_err());
 }
 
 fn keeping_cached(objects: u64, size: u64, max_bytes: u64) -> Scene {

@@ -187,22 +187,22 @@ fn the_guard_all_follows_no_single_loss() {
 }
 
 #[test]
-fn an_inherited_guard_follows_a_few_losses_until_it_is_asked_for() {
-    let mut scene = with_old_copies(settings(BUCKET, Mode::WriteBack));
+fn an_inherited_guard_follows_expirations_until_it_is_asked_for() {
+    let mut scene = with_old_copies(expiring(Mode::WriteBack));
     store_without(&mut scene, "guards-fetched");
     scene.link(LinkSettings {
         max_bytes: 1 << 30,
-        ..settings(BUCKET, Mode::WriteBack)
+        ..expiring(Mode::WriteBack)
     });
     delete_at_remote(&scene, 0..1);
     scene.operate(LinkOperation::Sync);
-    delete_at_remote(&scene, 1..11);
+    scene.remote.write("b/other", 98, 100);
     assert_held(&mut scene);
     scene.operate(LinkOperation::ForcedSync);
 
     scene.link(LinkSettings {
         max_bytes: 1 << 30,
-        ..guarding_all(settings(BUCKET, Mode::WriteBack))
+        ..guarding_all(expiring(Mode::WriteBack))
     });
     delete_at_remote(&scene, 11..12);
     assert_held(&mut scene);

@@ -1,4 +1,4 @@
-//! A remote that loses or changes objects costs the bucket none in bulk, and a repair brings them back.
+//! A remote that loses or changes objects costs the bucket no upload, and a repair brings them back.
 
 use super::scene::{BUCKET, PART_BYTES, Scene, refusal, seconds};
 use openlake_object::DifferenceKind::{Different, Missing, RemoteOnly, Unlisted};
@@ -51,44 +51,49 @@ fn an_emptied_remote_holds_imports_until_it_is_repaired() {
 }
 
 #[test]
-fn a_few_changes_are_imported_and_many_only_with_force() {
+fn losses_on_any_page_are_followed_only_with_force() {
     let mut scene = Scene::linked(Mode::WriteBack, &[]);
-    // Two pages, neither of which has many changes.
     (0..1000).for_each(|number| scene.remote.write(&format!("b/key-2/{number}"), 0, 0));
     scene.fill(10..40, 10);
-    let lose = |scene: &Scene, values: &[u64]| values.iter().for_each(|value| scene.remote.delete(&format!("b/key-{value}")));
-    lose(&scene, &[10, 11, 12, 13, 30, 31, 32, 33, 34]);
-    assert_eq!((scene.operate(LinkOperation::Sync).objects, scene.keys().len()), (1021, 1021));
-    lose(&scene, &[14, 15, 16, 17, 18, 35, 36, 37, 38, 39]);
+    ["b/key-14", "b/key-35"].into_iter().for_each(|key| scene.remote.delete(key));
     assert!(scene.attempt(LinkOperation::Sync).is_err_and(|error| is_held(&error)));
     let narrow = scene.run(async |client| client.links.step(BUCKET, LinkOperation::Sync, "key-14", None).await);
     assert!(narrow.is_err_and(|error| is_held(&error)));
-    assert_eq!(scene.keys().len(), 1021);
-    scene.operate(LinkOperation::ForcedSync);
-    assert_eq!((scene.keys().len(), scene.status().state), (1011, LinkState::Synced));
+    assert_eq!((scene.keys().len(), scene.status().difference_count), (1030, 2));
+    let unlinked = scene.attempt(LinkOperation::Unlink { is_forced: false });
+    assert!(refusal(unlinked).1.contains("held"));
+    assert_eq!(scene.operate(LinkOperation::ForcedSync).objects, 1028);
+    assert_eq!((scene.keys().len(), scene.status().state), (1028, LinkState::Synced));
 }
 
 #[test]
-fn small_losses_are_held_once_they_add_up_or_were_reported() {
-    let mut scene = Scene::linked(Mode::WriteBack, &[]);
-    scene.fill(0..30, 100);
-    let lose = |scene: &Scene, values: std::ops::Range<u64>| values.for_each(|value| scene.remote.delete(&format!("b/key-{value}")));
-    lose(&scene, 0..6);
-    scene.operate(LinkOperation::Sync);
-    lose(&scene, 6..10);
-    assert!(scene.attempt(LinkOperation::Sync).is_err_and(|error| is_held(&error)));
-    assert!(
-        refusal(scene.attempt(LinkOperation::Unlink { is_forced: false }))
-            .1
-            .contains("held")
-    );
-    scene.operate(LinkOperation::ForcedSync);
+fn a_single_upload_outlasts_its_loss_or_replacement_while_other_keys_follow() {
+    for (is_replaced, is_evicted) in [(false, false), (true, false), (false, true), (true, true)] {
+        let mut scene = Scene::linked(Mode::WriteBack, &[("theirs", 100)]);
+        scene.fill(0..24, 100);
+        assert_eq!(scene.get("theirs"), Ok(Some(1)));
+        if is_evicted {
+            scene.operate(LinkOperation::Evict);
+        }
+        let uploaded = scene.remote.objects();
+        scene.cluster.run_for(seconds(2));
+        match is_replaced {
+            true => scene.remote.write("b/key-0", 50, 100),
+            false => scene.remote.delete("b/key-0"),
+        }
+        scene.remote.write("b/theirs", 51, 100);
+        if is_evicted {
+            assert_eq!(refusal(scene.get("key-0")).0, "InvalidObjectState");
+        }
+        scene.link(importing_every(1));
+        scene.await_status("the hold", |status| status.state == LinkState::Diverged);
+        assert_eq!((scene.keys().len(), scene.get("theirs")), (25, Ok(Some(51))));
+        assert!(is_evicted || scene.has_local("key-0", 0));
 
-    lose(&scene, 10..11);
-    assert_eq!(scene.verify(false, false).len(), 1);
-    scene.link(importing_every(1));
-    scene.cluster.run_for(seconds(5));
-    assert!(scene.has_local("key-10", 10));
+        scene.remote.edit(|objects| objects.extend(uploaded.into_iter().take(1)));
+        scene.await_status("the end of the hold", |status| status.difference_count == 0);
+        assert_eq!(scene.get("key-0"), Ok(Some(0)));
+    }
 }
 
 #[test]
@@ -187,7 +192,7 @@ fn a_backup_notices_a_loss_by_itself_and_a_forced_repair_ignores_the_stamp() {
 }
 
 #[test]
-fn a_rewrite_with_our_stamp_is_imported_and_a_restored_version_stays() {
+fn a_rewrite_with_our_stamp_is_a_change_and_a_restored_version_stays() {
     let mut scene = Scene::linked(Mode::WriteBack, &[]);
     scene.fill(0..8, 100);
     let good = scene.remote.objects();
@@ -209,7 +214,9 @@ fn a_rewrite_with_our_stamp_is_imported_and_a_restored_version_stays() {
         object.headers.push(("cache-control".to_owned(), "no-store".to_owned()));
     });
     let uploads = scene.remote.count(Operation::Put);
-    scene.operate(LinkOperation::Sync);
+    assert!(scene.attempt(LinkOperation::Sync).is_err_and(|error| is_held(&error)));
+    assert_eq!(scene.status().difference_count, 4);
+    scene.operate(LinkOperation::ForcedSync);
     let values = ["key-0", "key-1", "key-2", "key-3"].map(|key| scene.get(key));
     assert_eq!(values, [0, 1, 12, 13].map(|value| Ok(Some(value))));
     let described = scene.run(async |client| client.head("key-4").await).expect("the object");

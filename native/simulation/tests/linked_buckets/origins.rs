@@ -317,7 +317,7 @@ fn a_copy_of_an_earlier_upload_to_another_key_is_no_rollback() {
 }
 
 #[test]
-fn an_automatic_import_follows_a_newer_object_and_holds_a_single_rollback() {
+fn an_automatic_import_holds_a_single_rollback() {
     let mut scene = Scene::unlinked();
     scene.link(LinkSettings {
         sync_interval_seconds: 20,
@@ -328,9 +328,6 @@ fn an_automatic_import_follows_a_newer_object_and_holds_a_single_rollback() {
     scene.cluster.run_for(seconds(2));
     scene.put("key-0", 10, 100);
     scene.operate(LinkOperation::Flush);
-    scene.remote.write("b/key-1", 11, 100);
-    scene.cluster.run_for(seconds(45));
-    assert_eq!((scene.get("key-1"), scene.status().state), (Ok(Some(11)), LinkState::Synced));
     scene.remote.edit(|objects| objects.extend(earlier.into_iter().take(1)));
     scene.await_status("the hold", |status| status.state == LinkState::Diverged);
     assert!(scene.has_local("key-0", 10));

@@ -3,11 +3,9 @@
 use crate::link::coordination::context::Link;
 use crate::link::coordination::records::{has_pair, headers_of};
 use crate::link::decision::compare::{Comparison, Headers, Ours, Theirs, compare};
-use crate::link::decision::table::{Case, Circumstances, Contents, Guard, Losses, Origin};
+use crate::link::decision::table::{Case, Contents, Guard, Origin};
 use crate::link::record::failure::Failure;
-use crate::link::record::health::Health;
 use crate::link::record::settings::{Expiration, is_due};
-use crate::link::record::tally::Tally;
 use crate::metadata::info::last_modified_ms;
 use crate::metadata::link_mark::{DAMAGED, LinkMark, UPLOADED, is_of_unknown_source, is_stub, lacks_headers, seen_ms, source_of};
 use crate::metadata::value_of;
@@ -18,18 +16,6 @@ use openlake_remote::{RemoteObject, Stamp, is_gcs_default, parse_etag, travels};
 fn comparable(mut headers: Headers<'_>) -> Headers<'_> {
     headers.retain(|(name, value)| !is_gcs_default(name, value));
     headers
-}
-
-/// A pass over the keys with a prefix.
-pub(crate) fn losses_of(tally: &Tally, prefix: &str) -> Losses {
-    Losses {
-        missing: tally.missing,
-        missing_bytes: tally.missing_bytes,
-        replaced: tally.replaced,
-        has_rollbacks: false,
-        out_of: Some((tally.local, tally.local_bytes)),
-        is_whole_bucket: prefix.is_empty(),
-    }
 }
 
 impl Link {
@@ -67,17 +53,6 @@ impl Link {
             imports: self.view.mode.imports(),
             guard: self.guard(),
             contents,
-        }
-    }
-
-    pub fn circumstances(&self, health: &Health, contents: Contents) -> Circumstances {
-        Circumstances {
-            guard: self.guard(),
-            contents,
-            is_held: !health.hold.is_empty(),
-            is_wary: health.is_wary,
-            is_reported: health.found.losses() > 0,
-            recently_dropped: health.recently_dropped(self.coordinator().wall_ms()),
         }
     }
 

@@ -1,10 +1,6 @@
-//! What follows from a comparison, and when an import is held (linked-buckets.md, "Decisions"). Pure, and compiled by the model too.
+//! What follows from a comparison (linked-buckets.md, "Decisions"). Pure, and compiled by the model too.
 
 use super::compare::Comparison;
-
-const BULK_OBJECTS: u64 = 10;
-/// Fewer bytes say nothing about the worth of an object.
-const BULK_BYTES: u64 = 1 << 20;
 
 /// How a record came to be on both sides.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,7 +18,7 @@ pub enum Guard {
     Uploads,
     /// Fetched copies are guarded like uploads. A `WriteBack` link of 0.4.0 has this without having asked for it.
     InheritedAll,
-    /// They are guarded, and only a forced import follows a loss or an expiration.
+    /// They are guarded, and only a forced import follows an expiration.
     All,
 }
 
@@ -73,8 +69,6 @@ pub enum Action {
     Adopt,
     /// Replace the record by the remote's object, or by none.
     Follow,
-    /// The same, unless the import is held.
-    Count,
     /// The same, but only in a forced import. It holds any other.
     Hold,
     MarkDamaged,
@@ -104,7 +98,6 @@ impl Case {
     pub fn action(self, purpose: Purpose, comparison: Comparison) -> Action {
         use Comparison::{Damaged, Expired, HeadersChanged, HeadersLost, LateUpload, Missing, Newer, Older, Same, Touched};
         use Purpose::{Evict, ExpireLocally, ExpireRemotely, FirstUpload, ForcedRepair, Import, Read, Repair, Verify};
-        let needs_force = self.guard == Guard::All || self.has_data && comparison == Expired { is_confirmed: false };
         let comparison = match comparison {
             Expired { is_confirmed } if !self.accepts_expiration(is_confirmed) => Missing,
             other => other,
@@ -117,8 +110,7 @@ impl Case {
             (Import | Read, true, Damaged) => Action::MarkDamaged,
             (Read, ..) if self.has_data => Action::Refuse,
             (Import | Read, false, _) | (Import | Read, true, Expired { .. }) => Action::Follow,
-            (Import | Read, true, Older | Newer | Missing) if needs_force => Action::Hold,
-            (Import | Read, true, Older | Newer | Missing) => Action::Count,
+            (Import | Read, true, Older | Newer | Missing) => Action::Hold,
 
             (Verify | Repair | ForcedRepair, _, Expired { .. }) => Action::Proceed,
             (Repair, true, HeadersLost | Damaged | Older | Missing) | (ForcedRepair, true, _) => Action::Upload,
@@ -154,95 +146,4 @@ impl Case {
 /// Requests repeat the options that they keep, so only one that adds an expiration declares it, for that mode and endpoint.
 pub fn is_confirmed_after_change(was_confirmed: Option<bool>, keeps_mode_and_endpoint: bool) -> bool {
     was_confirmed.is_none_or(|was_confirmed| was_confirmed && keeps_mode_and_endpoint)
-}
-
-/// Who wants to follow losses.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Trigger {
-    /// A periodic import, or that of a warm-up or a listing.
-    Automatic,
-    /// A read of an evicted object.
-    Read,
-    Sync,
-    ForcedSync,
-}
-
-/// The records whose action is `Count` or `Hold`.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Losses {
-    pub missing: u64,
-    pub missing_bytes: u64,
-    pub replaced: u64,
-    /// Some were replaced by an older version, which no other writer does in passing.
-    pub has_rollbacks: bool,
-    /// The objects and bytes of all guarded records that were compared. `None`: it was only one key.
-    pub out_of: Option<(u64, u64)>,
-    /// They are all that the bucket has, not only those of a prefix.
-    pub is_whole_bucket: bool,
-}
-
-/// What a link knows when it meets losses.
-#[derive(Clone, Copy, Debug)]
-pub struct Circumstances {
-    pub guard: Guard,
-    pub contents: Contents,
-    /// An earlier import is held. A repair or a restore may be on its way, and leave only a few differences.
-    pub is_held: bool,
-    /// The link has a new mode or endpoint, its remote may have been empty, or an import has met the action `Hold`.
-    pub is_wary: bool,
-    /// A verification has reported losses.
-    pub is_reported: bool,
-    /// The missing objects that were dropped within a day.
-    pub recently_dropped: u64,
-}
-
-impl Losses {
-    pub fn is_bulk(self) -> bool {
-        if self.missing + self.replaced >= BULK_OBJECTS {
-            return true;
-        }
-        let Some((objects, bytes)) = self.out_of else { return false };
-        // The few objects of a prefix are often replaced together.
-        let counted = self.missing + if self.is_whole_bucket { self.replaced } else { 0 };
-        let is_most = counted >= 3 && counted * 2 > objects;
-        let is_half_gone = self.missing >= 2 && self.missing * 2 >= objects;
-        let are_most_bytes_gone = self.missing_bytes >= BULK_BYTES && self.missing_bytes * 2 > bytes;
-        is_most || is_half_gone || are_most_bytes_gone
-    }
-
-    /// Whether the local objects stay until someone chooses a side.
-    pub fn are_held(self, trigger: Trigger, link: Circumstances) -> bool {
-        if trigger == Trigger::ForcedSync || self.missing + self.replaced == 0 {
-            return false;
-        }
-        let is_emptied = self.missing > 0 && link.contents != Contents::Objects;
-        let adds_up = self.missing > 0 && link.recently_dropped + self.missing >= BULK_OBJECTS;
-        let needs_sync = match trigger {
-            Trigger::Automatic => self.has_rollbacks || link.is_reported,
-            Trigger::Read => self.has_rollbacks,
-            Trigger::Sync | Trigger::ForcedSync => false,
-        };
-        link.guard == Guard::All || link.is_held || link.is_wary || self.is_bulk() || is_emptied || adds_up || needs_sync
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn bulk_is_many_objects_or_most_of_a_few() {
-        let is_bulk = |objects, missing, replaced| {
-            let losses = Losses {
-                missing,
-                replaced,
-                out_of: Some((objects, 0)),
-                is_whole_bucket: true,
-                ..Losses::default()
-            };
-            losses.is_bulk()
-        };
-        assert_eq!([is_bulk(1, 0, 1), is_bulk(2, 1, 1), is_bulk(19, 9, 0)], [false; 3]);
-        assert_eq!([is_bulk(4, 2, 0), is_bulk(5, 0, 3), is_bulk(5000, 5, 5)], [true; 3]);
-    }
 }

@@ -87,6 +87,7 @@ impl Context {
         bucket: BucketView,
         (key, version): (&Bytes, Option<VersionId>),
         (range, purpose): (Option<Range>, Purpose),
+        has_if_match: bool,
     ) -> Result<Opened, StoreError> {
         let mut may_ask_remote = bucket.imports();
         let mut count = Count::Hits;
@@ -123,7 +124,7 @@ impl Context {
                 check: None,
             });
             let body = if reads_stub {
-                let begun = match Box::pin(reader.begin(first, &mut count)).await {
+                let begun = match Box::pin(reader.begin(first, has_if_match, &mut count)).await {
                     Err(failure) if failure.cause == Cause::Superseded => continue,
                     begun => begun?,
                 };
@@ -148,10 +149,10 @@ fn needs_look_up(opened: &Result<Opened, StoreError>) -> bool {
 
 impl Reader {
     /// Opens the first bytes of a stub before the response begins, so that a failure can still become its status.
-    async fn begin(&mut self, first: u64, count: &mut Count) -> Result<ObjectBody, Failure> {
+    async fn begin(&mut self, first: u64, has_if_match: bool, count: &mut Count) -> Result<ObjectBody, Failure> {
         let link = self.context.link_of(self.bucket).await?;
         let (first_missing, missing_bytes) = match Parts::of(self.head.size) {
-            Some(parts) => self.find_cached(&link, parts, first).await?,
+            Some(parts) => self.find_cached(&link, parts, first, has_if_match).await?,
             None => (0, self.head.size),
         };
         if missing_bytes > 0 {
@@ -173,18 +174,16 @@ impl Reader {
     }
 
     /// Looks up the parts of the range, and returns the first one that is missing and the size of all those.
-    async fn find_cached(&mut self, link: &Link, parts: Parts, first: u64) -> Result<(u16, u64), Failure> {
+    async fn find_cached(&mut self, link: &Link, parts: Parts, first: u64, has_if_match: bool) -> Result<(u16, u64), Failure> {
         let (stub, numbers) = (self.head.origin, parts.number_at(first)..=parts.number_at(self.end - 1));
         // The remote can serve what the drives cannot.
         self.cached = Box::pin(cached_parts(link, &self.key, stub, numbers.clone()))
             .await
             .unwrap_or_default();
-        // A download of the first part is conditional, and finds another version itself.
-        if self.cached.write_ids.contains_key(numbers.start()) {
-            let revalidated = link.run_joined(&self.key, Task::Revalidate { stub }).await;
-            if let Some(failure) = revalidated.err().filter(|failure| failure.cause == Cause::Superseded) {
-                return Err(failure);
-            }
+        // The client's next range may be fetched from another version (linked-buckets.md, "Partly cached objects"). A download of the
+        // first part is conditional, and finds that version itself.
+        if !has_if_match && self.cached.write_ids.contains_key(numbers.start()) {
+            link.run_joined(&self.key, Task::Revalidate { stub }).await?;
         }
         let mut missing = numbers.filter(|number| !self.cached.write_ids.contains_key(number));
         let bytes = missing

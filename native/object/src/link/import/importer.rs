@@ -1,14 +1,12 @@
-//! Makes the bucket follow the remote's listing. A first pass changes all that costs no guarded object, and counts the rest. A second pass drops
-//! and replaces those objects, unless they are many (linked-buckets.md, "Imports").
+//! Makes the bucket follow the remote's listing. Unless it is forced, an import keeps and counts the guarded objects that the remote has lost
+//! or replaced (linked-buckets.md, "Imports").
 
 use crate::error::StoreError;
 use crate::link::coordination::context::Link;
 use crate::link::coordination::faults::{Skipped, Work, name_last};
 use crate::link::coordination::records::PAGE;
-use crate::link::decision::compare::Comparison;
-use crate::link::decision::facts::losses_of;
 use crate::link::decision::hold_text::hold_text;
-use crate::link::decision::table::{Action, Contents, Losses, Trigger};
+use crate::link::decision::table::{Action, Contents};
 use crate::link::import::pairs::{Pair, pairs};
 use crate::link::import::position::Position;
 use crate::link::import::refresh::{Loss, Occasion, Refreshed, note_verified, refresh};
@@ -38,7 +36,7 @@ const MAX_CONFIRMED: u64 = 1000;
 pub(crate) struct Importer<'link> {
     pub link: &'link Link,
     pub prefix: &'link str,
-    pub trigger: Trigger,
+    pub is_forced: bool,
 }
 
 /// How far it has come.
@@ -64,107 +62,56 @@ struct Page {
     objects: u64,
     bytes: u64,
     local: u64,
-    local_bytes: u64,
     losses: Vec<Loss>,
     /// The missing keys that only the listing shows.
     unconfirmed: u64,
 }
 
 impl Importer<'_> {
-    fn is_forced(&self) -> bool {
-        self.trigger == Trigger::ForcedSync
-    }
-
     /// Imports a page. After an error, the same `pass` repeats it.
     pub async fn advance(&self, pass: &mut Pass) -> Result<Imported, Failure> {
-        let Pass { import, tally, refusal } = pass;
-        let confirms = self.is_forced() || tally.is_second_pass || tally.losses() < MAX_CONFIRMED;
-        let page = self.compare_page(&import.after, confirms, refusal).await?;
-        let (mut next, count) = (tally.clone(), page.losses.len() as u64);
-        let needs_force = page.losses.iter().any(Loss::needs_force);
-        let imported = if self.is_forced() {
+        let confirms = self.is_forced || pass.tally.losses() < MAX_CONFIRMED;
+        let page = self.compare_page(&pass.import.after, confirms, &mut pass.refusal).await?;
+        let mut tally = pass.tally.clone();
+        if self.is_forced {
             self.confirm_expirations(&page.losses).await?;
             self.accept(&page.losses).await?;
-            page.end.as_ref().map_or(Imported::Wholly, |_| Imported::Partly)
-        } else if !tally.is_second_pass {
-            count_losses(&mut next, &page, &import.after);
-            if needs_force {
-                Health::update(self.link, &|health| health.is_wary = true).await?;
-            }
-            match page.end {
-                Some(_) => Imported::Partly,
-                None => self.decide(&mut next, &page).await?,
-            }
-        } else if count <= tally.losses() && !needs_force {
-            self.accept(&page.losses).await?;
-            // What remains of the losses that the first pass has allowed.
-            (next.missing, next.replaced) = (tally.losses() - count, 0);
-            if page.end.is_none() || next.missing == 0 {
-                Imported::Wholly
-            } else {
+        } else {
+            count_losses(&mut tally, &page);
+        }
+        let import = &mut pass.import;
+        let imported = match page.end {
+            Some(end) => {
+                import.after = end;
                 Imported::Partly
             }
-        } else {
-            // The remote has lost more since.
-            next = Tally::default();
-            Imported::Partly
-        };
-        if imported == Imported::Wholly && !next.is_partial {
-            self.note_agreement().await?;
-        }
-        if !tally.is_second_pass {
-            (import.objects, import.bytes) = (import.objects + page.objects, import.bytes + page.bytes);
-        }
-        match (&imported, tally.is_second_pass, next.is_second_pass, page.end) {
-            (Imported::Partly, false, true, _) => import.after = next.second_pass_after.clone().unwrap_or_default(),
-            (Imported::Partly, true, false, _) | (Imported::Partly, .., None) => {
-                (import.after, import.objects, import.bytes) = Default::default()
+            // The hold must name all losses, so the import begins again.
+            None if tally.is_partial && tally.losses() > 0 => {
+                (import.after, import.objects, import.bytes, pass.tally) = Default::default();
+                return Ok(Imported::Partly);
             }
-            (.., Some(end)) => import.after = end,
-            _ => {}
-        }
-        *tally = next;
+            None if tally.is_partial => Imported::Wholly,
+            None if tally.losses() > 0 => Imported::Held(self.hold(&tally).await?),
+            None => self.note_agreement().await.map(|()| Imported::Wholly)?,
+        };
+        import.objects += page.objects;
+        import.bytes += page.bytes;
+        pass.tally = tally;
         Ok(imported)
     }
 
-    /// At the end of the first pass.
-    async fn decide(&self, tally: &mut Tally, last: &Page) -> Result<Imported, Failure> {
-        let link = self.link;
-        if tally.losses() == 0 {
-            return Ok(Imported::Wholly);
-        }
-        if tally.is_partial {
-            *tally = Tally::default();
-            return Ok(Imported::Partly);
-        }
-        let contents = if tally.missing > 0 {
-            link.contents().await?
-        } else {
-            Contents::Objects
+    /// Makes the link `Diverged`, and returns the reason.
+    async fn hold(&self, tally: &Tally) -> Result<String, StoreError> {
+        let text = hold_text(self.link, self.prefix, tally);
+        let hold = |health: &mut Health| {
+            // The hold of the whole bucket says more than that of a prefix.
+            if self.prefix.is_empty() || health.hold.is_empty() {
+                let others = health.found.others;
+                (health.hold, health.found) = (text.clone(), Tally { others, ..tally.clone() });
+            }
         };
-        let losses = Losses {
-            has_rollbacks: tally.others > 0,
-            ..losses_of(tally, self.prefix)
-        };
-        if losses.are_held(self.trigger, link.circumstances(&Health::read(link).await?, contents)) {
-            let text = hold_text(link, self.prefix, tally);
-            let hold = |health: &mut Health| {
-                // The hold of the whole bucket says more than that of a prefix.
-                if self.prefix.is_empty() || health.hold.is_empty() {
-                    let others = health.found.others;
-                    (health.hold, health.found) = (text.clone(), Tally { others, ..tally.clone() });
-                }
-            };
-            Health::update(link, &hold).await?;
-            return Ok(Imported::Held(text));
-        }
-        let now_ms = link.coordinator().wall_ms();
-        Health::update(link, &|health| health.add_dropped(tally.missing, now_ms)).await?;
-        if tally.losses() == last.losses.len() as u64 {
-            return self.accept(&last.losses).await.map(|()| Imported::Wholly);
-        }
-        tally.is_second_pass = true;
-        Ok(Imported::Partly)
+        Health::update(self.link, &hold).await?;
+        Ok(text)
     }
 
     /// Before a forced import drops objects for their expiration. One that reaches beyond the import's prefix stays unconfirmed.
@@ -188,13 +135,12 @@ impl Importer<'_> {
         let forget = |health: &mut Health| {
             if !self.prefix.is_empty() {
                 // The leader's verification tells whether that was the last prefix.
-                if !health.hold.is_empty() && self.is_forced() {
+                if !health.hold.is_empty() && self.is_forced {
                     health.running = Some(Verification::default());
                 }
                 return;
             }
-            (health.hold, health.is_wary) = (String::new(), false);
-            health.dropped = if self.is_forced() { 0 } else { health.dropped };
+            health.hold.clear();
             health.found = health.found.without_losses();
         };
         Health::update(self.link, &forget).await
@@ -205,15 +151,10 @@ impl Importer<'_> {
             listed_ms: 0,
             contents: Contents::Unknown,
         };
-        // The next import holds a loss that has come to need force since it was counted.
-        let follow = async |loss: &Loss| match self.is_forced() || !loss.needs_force() {
-            true => loss.accept(self.link).await,
-            false => Ok(()),
-        };
-        let accept = async |loss: &Loss| match follow(loss).await {
+        let accept = async |loss: &Loss| match loss.accept(self.link).await {
             // It was written, evicted or tagged meanwhile.
             Err(failure) if failure.cause == Cause::Superseded => match refresh(self.link, &loss.key, unlisted).await? {
-                Refreshed::Loss(loss) => follow(&loss).await,
+                Refreshed::Loss(loss) => loss.accept(self.link).await,
                 Refreshed::Absent | Refreshed::Followed => Ok(()),
             },
             accepted => accepted,
@@ -233,7 +174,6 @@ impl Importer<'_> {
                 let is_guarded = |head: &&Head| !link.is_pending(head) && link.case(head, contents).is_guarded();
                 let ours = pair.ours.as_ref().filter(is_guarded);
                 page.local += u64::from(ours.is_some());
-                page.local_bytes += ours.map_or(0, |head| head.size);
                 page.objects += u64::from(pair.theirs.is_some());
                 page.bytes += pair.theirs.as_ref().map_or(0, |theirs| theirs.size);
                 match ours.is_some() && pair.theirs.is_none() && !confirms {
@@ -275,7 +215,7 @@ impl Importer<'_> {
     ) -> Result<Option<Box<Loss>>, Failure> {
         let link = self.link;
         match (&pair.ours, &pair.theirs) {
-            (Some(head), Some(_)) if link.is_pending(head) && self.is_forced() => return self.take_newer(key, head).await.map(|()| None),
+            (Some(head), Some(_)) if link.is_pending(head) && self.is_forced => return self.take_newer(key, head).await.map(|()| None),
             (Some(head), _) if link.is_pending(head) => return Ok(None),
             (Some(head), Some(listed)) if link.is_untouched(head, listed) => {
                 note_verified(link, remote, (key, head), listed).await;
@@ -284,7 +224,7 @@ impl Importer<'_> {
             (None, Some(listed)) => match link.put_stub_of(key, None, listed, Residency::Listed).await {
                 Err(failure) if failure.cause == Cause::Superseded => {
                     let current = link.current(key).await?;
-                    if let Some(head) = current.as_ref().filter(|head| link.is_pending(head) && self.is_forced()) {
+                    if let Some(head) = current.as_ref().filter(|head| link.is_pending(head) && self.is_forced) {
                         return self.take_newer(key, head).await.map(|()| None);
                     }
                     if current.is_some_and(|head| head.kind == Kind::Data && link.is_untouched(&head, listed)) {
@@ -303,9 +243,8 @@ impl Importer<'_> {
     }
 }
 
-fn count_losses(tally: &mut Tally, page: &Page, after: &str) {
+fn count_losses(tally: &mut Tally, page: &Page) {
     tally.local += page.local;
-    tally.local_bytes += page.local_bytes;
     tally.missing += page.unconfirmed;
     for loss in &page.losses {
         let (count, kind) = match loss.theirs {
@@ -313,11 +252,7 @@ fn count_losses(tally: &mut Tally, page: &Page, after: &str) {
             None => (&mut tally.missing, DifferenceKind::Missing),
         };
         *count += 1;
-        // No other writer causes a rollback in passing.
-        tally.others += u64::from(loss.comparison == Comparison::Older);
-        tally.missing_bytes += if loss.theirs.is_none() { loss.head.size } else { 0 };
         tally.add_example(&loss.key, &format!("{kind:?}"));
-        tally.second_pass_after.get_or_insert_with(|| after.to_owned());
     }
 }
 
@@ -341,7 +276,7 @@ pub(crate) async fn await_import(link: &Link, listing: &Listing) -> Result<(), S
     let importer = Importer {
         link,
         prefix: &prefix,
-        trigger: Trigger::Automatic,
+        is_forced: false,
     };
     // Longer than the client's page, which reaches further if keys are deleted meanwhile.
     let longer = Listing {

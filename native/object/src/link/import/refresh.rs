@@ -3,10 +3,9 @@
 use crate::link::coordination::context::Link;
 use crate::link::coordination::records::{has_pair, with_headers};
 use crate::link::decision::compare::{Comparison, lacks_any};
-use crate::link::decision::table::{Action, Case, Contents, Losses, Origin, Purpose, Trigger};
+use crate::link::decision::table::{Action, Case, Contents, Origin, Purpose};
 use crate::link::inspection::examine::examine;
 use crate::link::record::failure::{Cause, Failure};
-use crate::link::record::health::Health;
 use crate::metadata::link_mark::{
     DAMAGED, LinkMark, Residency, UPLOADED, fetched_after, is_of_unknown_source, is_stub, lacks_headers, seen_at, seen_ms,
 };
@@ -39,7 +38,7 @@ pub(crate) enum Refreshed {
     Loss(Box<Loss>),
 }
 
-/// A change at the remote that would cost a guarded object. Only an import follows it, once it knows how many there are.
+/// A change at the remote that would cost a guarded object. Only a forced import follows it.
 pub(crate) struct Loss {
     pub key: Bytes,
     pub head: Head,
@@ -50,9 +49,6 @@ pub(crate) struct Loss {
 }
 
 impl Loss {
-    pub fn needs_force(&self) -> bool {
-        self.case.action(Purpose::Import, self.comparison) == Action::Hold
-    }
     pub async fn accept(&self, link: &Link) -> Result<(), Failure> {
         match &self.theirs {
             Some(theirs) => link.put_stub_of(&self.key, Some(&self.head), theirs, Residency::Stub).await,
@@ -61,24 +57,13 @@ impl Loss {
     }
 }
 
-/// A read follows the remote at once, unless that would return an older version, or erase the evidence of a loss in bulk.
-async fn admit_loss_of_stub(link: &Link, loss: &Loss) -> Result<(), Failure> {
-    let is_missing = loss.theirs.is_none();
-    let losses = Losses {
-        missing: is_missing.into(),
-        replaced: (!is_missing).into(),
-        has_rollbacks: loss.comparison == Comparison::Older,
-        ..Losses::default()
-    };
-    let (health, now_ms) = (Health::read(link).await?, link.coordinator().wall_ms());
-    if losses.are_held(Trigger::Read, link.circumstances(&health, loss.case.contents)) {
-        let text = format!(
-            "the object was evicted, and the remote has lost it. Restore it there, delete the key, or run 'openlake remote sync {} --force'",
-            link.name
-        );
-        return Err(Failure::new(Cause::Rejected, text));
-    }
-    Ok(Health::update(link, &|health| health.add_dropped(is_missing.into(), now_ms)).await?)
+fn lost_after_eviction(link: &Link, loss: &Loss) -> Failure {
+    let fate = if loss.theirs.is_some() { "replaced" } else { "lost" };
+    let text = format!(
+        "the object was evicted, and the remote has {fate} it. Restore it there, or accept that with 'openlake remote sync {} --force'",
+        link.name
+    );
+    Failure::new(Cause::Rejected, text)
 }
 
 /// It begins again after a lost race, which must not leave the key without a record.
@@ -134,10 +119,7 @@ async fn try_refresh(link: &Link, key: &Bytes, occasion: Occasion) -> Result<Ref
         (Action::MarkDamaged, _) => link.set_flag((key, head), DAMAGED, true).await?,
         (Action::Upload, _) => link.upload_again(key, head).await?,
         (Action::Follow, _) => loss.accept(link).await?,
-        (Action::Count | Action::Hold, _) if purpose == Purpose::Read => {
-            admit_loss_of_stub(link, &loss).await?;
-            loss.accept(link).await?;
-        }
+        (Action::Hold, _) if purpose == Purpose::Read => return Err(lost_after_eviction(link, &loss)),
         _ if link.current(key).await?.is_some_and(|current| current.origin == head.origin) => return Ok(Refreshed::Loss(Box::new(loss))),
         // The remote may have answered with a client's later write.
         _ => return Err(Failure::superseded()),

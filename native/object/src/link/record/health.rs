@@ -3,11 +3,11 @@
 //! Its key is `link/ID/health` in the reserved bucket.
 //!
 //! ```text
-//! health   link u64, hold text, is wary u8, dropped u64, dropped since u64,
+//! health   link u64, hold text, spare 17,
 //!          verified u64, verified objects u64, found tally, failure text,
 //!          running option verification, faults list fault, doubted list doubted
 //! verification   position text, objects u64, tally
-//! tally    local, local bytes, missing, missing bytes, replaced and others 6 u64,
+//! tally    local u64, spare 8, missing u64, spare 8, replaced u64, others u64,
 //!          examples list note, second pass option text, is second pass u8, is partial u8
 //! fault    key text, reason text, the remote's ETag text, is damage u8, since u64
 //! doubted  hash of the key u64, since u64
@@ -15,9 +15,6 @@
 
 use crate::link::record::tally::Tally;
 use openlake_peer::wire_struct;
-
-/// Losses within this time add up, so that a remote cannot lose everything a few objects at a time.
-const DROPPED_FOR_MS: u64 = 24 * 3_600_000;
 
 /// A key that cannot be read, imported or evicted until someone acts.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,14 +46,9 @@ pub(crate) struct Verification {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Health {
     pub link: u64,
-    /// Why imports drop and replace no local data; empty: they may.
+    /// Which guarded objects the remote has lost or replaced, and the remedies; otherwise empty.
     pub hold: String,
-    /// No loss of a guarded object is followed: the link has a new endpoint, has just begun to import, its remote may have been empty, or
-    /// an import has met a loss that needs force.
-    pub is_wary: bool,
-    /// The missing objects that were dropped since this time.
-    pub dropped: u64,
-    pub dropped_since_ms: u64,
+    pub spare: [u8; 17],
     /// The end of the last complete verification, and its objects.
     pub verified_ms: u64,
     pub verified_objects: u64,
@@ -81,9 +73,7 @@ wire_struct!(Verification { after, objects, tally });
 wire_struct!(Health {
     link,
     hold,
-    is_wary,
-    dropped,
-    dropped_since_ms,
+    spare,
     verified_ms,
     verified_objects,
     found,
@@ -92,19 +82,3 @@ wire_struct!(Health {
     faults,
     doubted
 });
-
-impl Health {
-    pub fn recently_dropped(&self, now_ms: u64) -> u64 {
-        if now_ms < self.dropped_since_ms + DROPPED_FOR_MS {
-            self.dropped
-        } else {
-            0
-        }
-    }
-    pub fn add_dropped(&mut self, count: u64, now_ms: u64) {
-        if count > 0 && self.recently_dropped(now_ms) == 0 {
-            (self.dropped, self.dropped_since_ms) = (0, now_ms);
-        }
-        self.dropped += count;
-    }
-}

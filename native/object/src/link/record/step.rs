@@ -16,7 +16,7 @@ pub enum LinkOperation {
     #[default]
     Flush,
     Sync,
-    /// Follows the remote, however many objects that costs.
+    /// Follows the remote, even if that costs guarded objects.
     ForcedSync,
     Warm,
     Evict,
@@ -69,7 +69,7 @@ pub(crate) struct Progress {
     pub partial_bytes: u64,
     /// The last object that had to be skipped and why, or why an import is held.
     pub refusal: String,
-    /// It follows the other fields after a hyphen, unless it is empty. An import has `local` and `local_bytes` in `count` and `version`.
+    /// It follows the other fields after a hyphen, unless it is empty.
     pub tally: Tally,
 }
 
@@ -99,12 +99,8 @@ impl Progress {
         let progress = vec_from_hex(fields)
             .and_then(|bytes| decode::<Progress>(&bytes))
             .and_then(|mut progress| {
-                match tally {
-                    "" if progress.phase == LinkOperation::Sync => {
-                        (progress.tally.local, progress.tally.local_bytes) = (progress.count, progress.version)
-                    }
-                    "" => {}
-                    tally => progress.tally = decode(&vec_from_hex(tally)?)?,
+                if !tally.is_empty() {
+                    progress.tally = decode(&vec_from_hex(tally)?)?;
                 }
                 Some(progress)
             });
@@ -112,13 +108,9 @@ impl Progress {
         progress.filter(|progress| progress.link == link).ok_or_else(invalid)
     }
     fn token(&self) -> String {
-        let (mut fields, mut rest) = (self.clone(), self.tally.clone());
-        if self.phase == LinkOperation::Sync {
-            (fields.count, fields.version) = (std::mem::take(&mut rest.local), std::mem::take(&mut rest.local_bytes));
-        }
-        match rest == Tally::default() {
-            true => hex(&encode(&fields)),
-            false => format!("{}-{}", hex(&encode(&fields)), hex(&encode(&self.tally))),
+        match self.tally == Tally::default() {
+            true => hex(&encode(self)),
+            false => format!("{}-{}", hex(&encode(self)), hex(&encode(&self.tally))),
         }
     }
     pub fn into_step(self, is_done: bool, differences: Vec<Difference>) -> Step {

@@ -12,15 +12,15 @@ const MAX_EXAMPLE_BYTES: usize = 1024;
 pub(crate) struct Tally {
     /// The guarded objects.
     pub local: u64,
-    pub local_bytes: u64,
+    pub first_spare: [u8; 8],
     /// Of those, the ones that the remote lacks, and the ones that it has replaced.
     pub missing: u64,
-    pub missing_bytes: u64,
+    pub second_spare: [u8; 8],
     pub replaced: u64,
-    /// Differences that no import would follow. Within an import: the rollbacks among the replaced ones.
+    /// Differences that no import would follow.
     pub others: u64,
     pub examples: Vec<KeyNote>,
-    /// Where the second pass begins; `None`: none is needed.
+    /// Where the second pass of a repair begins; `None`: none is needed.
     pub second_pass_after: Option<String>,
     pub is_second_pass: bool,
     /// The pass did not begin with the first key, so its counts are too low.
@@ -29,9 +29,9 @@ pub(crate) struct Tally {
 
 wire_struct!(Tally {
     local,
-    local_bytes,
+    first_spare,
     missing,
-    missing_bytes,
+    second_spare,
     replaced,
     others,
     examples,

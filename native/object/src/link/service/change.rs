@@ -246,10 +246,6 @@ fn check_target(name: &str, known: &Target, wanted: &Target) -> Result<(), Store
 async fn prepare_change(known: &Link, view: LinkView, wanted: &LinkSettings, binding: &Binding) -> Result<(), StoreError> {
     let mode = wanted.target.mode;
     let has_new_endpoint = binding.endpoint != known.binding.endpoint;
-    // What the remote has lost so far must not look like its changes.
-    if mode.imports() && (!view.mode.imports() || has_new_endpoint) {
-        Health::update(known, &|health| health.is_wary = true).await?;
-    }
     if mode.uploads() && has_new_endpoint {
         Health::update(known, &|health| health.running = Some(Verification::default())).await?;
     }

@@ -3,7 +3,6 @@
 use crate::error::StoreError;
 use crate::link::coordination::context::{Context, Link, Reports, not_linked};
 use crate::link::coordination::lease::Lease;
-use crate::link::decision::table::Trigger;
 use crate::link::eviction::room::{RELIEF_TAKES, keep_below_limit};
 use crate::link::import::importer::{Imported, Importer, Pass};
 use crate::link::record::failure::Failure;
@@ -173,7 +172,7 @@ impl Leader {
             let importer = Importer {
                 link: &link,
                 prefix: "",
-                trigger: Trigger::Automatic,
+                is_forced: false,
             };
             pass.import = import;
             let imported = Box::pin(importer.advance(&mut pass)).await;

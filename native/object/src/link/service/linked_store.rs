@@ -147,6 +147,17 @@ impl LinkedStore {
         version: Option<VersionId>,
         range: Option<Range>,
     ) -> Pending<'a, (ObjectInfo, u64, u64, ObjectBody)> {
+        self.get_with(purpose, bucket, (key, version), range, false)
+    }
+    /// `has_if_match`: the client refuses any other version than the one that it names, so cached parts need no revalidation.
+    pub fn get_with<'a>(
+        &'a self,
+        purpose: Purpose,
+        bucket: BucketView,
+        (key, version): (&'a Bytes, Option<VersionId>),
+        range: Option<Range>,
+        has_if_match: bool,
+    ) -> Pending<'a, (ObjectInfo, u64, u64, ObjectBody)> {
         if bucket.link.is_none() {
             return self.store.get_for(purpose, bucket, key, version, range);
         }
@@ -154,7 +165,7 @@ impl LinkedStore {
             let coordinator = &self.store.coordinator;
             coordinator.note_client();
             let began = coordinator.runtime.now();
-            let (head, first, length, body) = self.context()?.get(bucket, (key, version), (range, purpose)).await?;
+            let (head, first, length, body) = self.context()?.get(bucket, (key, version), (range, purpose), has_if_match).await?;
             coordinator.note_served(began);
             Ok((ObjectInfo::of(&head), first, length, body))
         })

@@ -4,7 +4,7 @@ use crate::bucket::quota_ledger::Amount;
 use crate::error::StoreError;
 use crate::link::coordination::context::{Context, Link, not_linked};
 use crate::link::coordination::faults::forget_damage;
-use crate::link::decision::table::{Purpose, Trigger};
+use crate::link::decision::table::Purpose;
 use crate::link::eviction::evict::evict_page;
 use crate::link::eviction::room::check_fits;
 use crate::link::import::importer::{Imported, Importer, Pass};
@@ -164,13 +164,9 @@ async fn import(link: &Link, operation: LinkOperation, prefix: &str, progress: &
     let (tally, refusal) = (progress.tally.clone(), progress.refusal.clone());
     let mut import = Import::default();
     (import.after, import.objects, import.bytes) = (progress.after.clone(), progress.objects, progress.bytes);
-    let trigger = match operation {
-        LinkOperation::ForcedSync => Trigger::ForcedSync,
-        LinkOperation::Sync => Trigger::Sync,
-        _ => Trigger::Automatic,
-    };
+    let is_forced = operation == LinkOperation::ForcedSync;
     let mut pass = Pass { import, tally, refusal };
-    let imported = Importer { link, prefix, trigger }.advance(&mut pass).await?;
+    let imported = Importer { link, prefix, is_forced }.advance(&mut pass).await?;
     (progress.after, progress.objects, progress.bytes) = (pass.import.after, pass.import.objects, pass.import.bytes);
     (progress.tally, progress.refusal) = (pass.tally, pass.refusal);
     match &imported {

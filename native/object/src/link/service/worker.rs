@@ -9,7 +9,6 @@ use crate::link::eviction::kept_misses::admit;
 use crate::link::eviction::room::make_room_for;
 use crate::link::fetch::fetched_parts::complete_fetch;
 use crate::link::fetch::range_checksum::RangeChecksums;
-use crate::link::fetch::revalidation::Revalidations;
 use crate::link::import::refresh::{ABSENT_FOR, Occasion, Refreshed, refresh};
 use crate::link::inspection::read_back::prove_part;
 use crate::link::record::failure::{Cause, Failure};
@@ -22,6 +21,7 @@ use openlake_drive::{Ballot, Kind};
 use openlake_io::Instant;
 use openlake_remote::Parts;
 use std::cell::RefCell;
+use std::mem::{replace, take};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -37,7 +37,6 @@ pub(crate) struct Worker {
     /// The stubs whose parts are about to be counted.
     completions: RefCell<HashSet<Ballot>>,
     range_checksums: RangeChecksums,
-    revalidations: Revalidations,
 }
 
 impl Worker {
@@ -49,13 +48,13 @@ impl Worker {
             absent: RefCell::default(),
             completions: RefCell::default(),
             range_checksums: RangeChecksums::default(),
-            revalidations: Revalidations::default(),
         });
         while let Some((job, done)) = queue.next().await {
             let flight = match job.task {
                 Task::Refresh => Some((job.link, job.key.clone(), Ballot::ZERO, 0)),
                 Task::Fetch { stub, number } => Some((job.link, job.key.clone(), stub, number)),
                 Task::Complete { stub } => Some((job.link, job.key.clone(), stub, u16::MAX)),
+                Task::Revalidate { stub } => Some((job.link, job.key.clone(), stub, u16::MAX - 1)),
                 _ => None,
             };
             if let Some(flight) = &flight {
@@ -66,14 +65,27 @@ impl Worker {
                 }
                 flights.insert(flight.clone(), Vec::new());
             }
-            let worker = worker.clone();
-            runtime.spawn(async move {
-                let outcome = worker.carry_out(job).await.unwrap_or_else(|failure| Outcome::Failed { failure });
-                let joined = flight.and_then(|flight| worker.flights.borrow_mut().remove(&flight));
-                for waiter in joined.into_iter().flatten().chain([done]) {
-                    let _ = waiter.send(outcome.clone());
-                }
-            });
+            runtime.spawn(worker.clone().answer(job, flight, done));
+        }
+    }
+
+    /// Carries out a job, also for those that join its flight.
+    async fn answer(self: Rc<Self>, job: Job, flight: Option<Flight>, done: oneshot::Sender<Outcome>) {
+        let mut waiters = vec![done];
+        while !waiters.is_empty() {
+            let outcome = self.carry_out(&job).await.unwrap_or_else(|failure| Outcome::Failed { failure });
+            let joined = flight.as_ref().and_then(|flight| self.flights.borrow_mut().get_mut(flight).map(take));
+            let mut joined = joined.unwrap_or_default();
+            // The remote may have answered a revalidation before these arrived, so they share the next one.
+            if !matches!(job.task, Task::Revalidate { .. }) {
+                waiters.append(&mut joined);
+            }
+            for waiter in replace(&mut waiters, joined) {
+                let _ = waiter.send(outcome.clone());
+            }
+        }
+        if let Some(flight) = flight {
+            self.flights.borrow_mut().remove(&flight);
         }
     }
 
@@ -88,9 +100,9 @@ impl Worker {
         link.ok_or_else(|| Failure::new(Cause::Local, format!("bucket {} was linked again", job.bucket)))
     }
 
-    async fn carry_out(self: &Rc<Self>, job: Job) -> Result<Outcome, Failure> {
-        let (link, key, node) = (self.link_of(&job).await?, &job.key, &self.context.node);
-        match job.task {
+    async fn carry_out(self: &Rc<Self>, job: &Job) -> Result<Outcome, Failure> {
+        let (link, key, node) = (self.link_of(job).await?, &job.key, &self.context.node);
+        match job.task.clone() {
             Task::Upload {
                 listed,
                 choice,
@@ -143,7 +155,7 @@ impl Worker {
                 Ok(outcome)
             }
             Task::Revalidate { stub } => {
-                self.revalidations.revalidate(&link, key).await;
+                blamed(&link, key, Box::pin(refresh(&link, key, Occasion::Read)).await).await?;
                 let current = link.current(key).await?;
                 current.filter(|head| head.origin == stub).ok_or_else(Failure::superseded)?;
                 // An earlier attempt may have failed after the last part was fetched.
@@ -176,8 +188,6 @@ impl Worker {
                 absent.clear();
             }
             absent.insert((name.0, Bytes::copy_from_slice(key)), now.after(ABSENT_FOR));
-        } else {
-            self.revalidations.note_success(link, key, now);
         }
         Ok(())
     }

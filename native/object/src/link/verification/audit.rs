@@ -2,15 +2,13 @@
 
 use crate::link::coordination::context::Link;
 use crate::link::coordination::lease::Lease;
-use crate::link::decision::facts::losses_of;
-use crate::link::decision::table::{Circumstances, Contents, Trigger};
+use crate::link::decision::table::Contents;
 use crate::link::inspection::read_back::prove_readable;
 use crate::link::record::difference::{Difference, DifferenceKind};
 use crate::link::record::failure::{Cause, Failure};
 use crate::link::record::health::{Doubted, Health, KeyFault, Verification};
 use crate::link::record::settings::Binding;
 use crate::link::record::step::{LinkOperation, Progress};
-use crate::link::record::tally::Tally;
 use crate::link::verification::verify::{Verifier, note_result};
 use crate::metadata::link_mark::is_stub;
 use bytes::Bytes;
@@ -62,10 +60,9 @@ pub(crate) async fn verify_if_due(link: &Link) -> Result<bool, Failure> {
     if Health::read(link).await?.verified_ms != health.verified_ms {
         return Ok(false);
     }
-    let circumstances = link.circumstances(&health, Contents::Objects);
-    let found = without_ordinary_changes(link, &progress.tally, circumstances);
+    let found = &progress.tally;
     if compared == Ok(true) {
-        return Ok(note_result(link, true, progress.objects, &found).await.map(|()| false)?);
+        return Ok(note_result(link, true, progress.objects, found).await.map(|()| false)?);
     }
     let save = |health: &mut Health| {
         if found.differences() > health.found.differences() {
@@ -79,20 +76,6 @@ pub(crate) async fn verify_if_due(link: &Link) -> Result<bool, Failure> {
     };
     Health::update(link, &save).await?;
     compared.map(|_| true)
-}
-
-/// A few changes at the remote are no fault where the next import follows them within a day.
-fn without_ordinary_changes(link: &Link, tally: &Tally, circumstances: Circumstances) -> Tally {
-    let is_followed = link.view.mode.imports() && (1..=86_400).contains(&link.settings.sync_interval_seconds);
-    // This verification replaces the report of the previous one.
-    let circumstances = Circumstances {
-        is_reported: false,
-        ..circumstances
-    };
-    match is_followed && !losses_of(tally, "").are_held(Trigger::Automatic, circumstances) {
-        true => tally.without_losses(),
-        false => tally.clone(),
-    }
 }
 
 /// Adopts the remote's endpoint, unless it is a new one that lacks objects of the bucket. Until then, the link sends nothing there.
@@ -153,22 +136,16 @@ pub(crate) async fn check_for_empty_remote(link: &Link) -> Result<(), Failure> {
     if !link.view.mode.imports() {
         return Ok(());
     }
-    let beware = async || Health::update(link, &|health| health.is_wary = true).await;
     let mut next = match link.context.retrying(async || link.is_remote_empty().await).await {
-        // Credentials that cannot list may still write. The remote may be empty, so the next import follows no loss.
-        Err(failure) if failure.cause == Cause::Denied => return Ok(beware().await?),
+        // Credentials that cannot list may still write.
+        Err(failure) if failure.cause == Cause::Denied => return Ok(()),
         is_empty => is_empty?.then(String::new),
     };
     while let Some(after) = next {
         let page = link.page("", &after).await?;
-        let heads = page.rows.iter().map(|(_, head)| head);
-        let lost: Vec<_> = heads
-            .filter(|head| !link.is_pending(head) && link.case(head, Contents::Empty).is_guarded())
-            .collect();
-        if !lost.is_empty() {
-            beware().await?;
-        }
-        if lost.iter().any(|head| !link.case(head, Contents::Objects).is_guarded()) {
+        let is_guarded = |head, contents| link.case(head, contents).is_guarded();
+        let mut clean = page.rows.iter().map(|(_, head)| head).filter(|head| !link.is_pending(head));
+        if clean.any(|head| is_guarded(head, Contents::Empty) && !is_guarded(head, Contents::Objects)) {
             let (known, moved_ms) = (link.binding.clone(), link.coordinator().wall_ms());
             return link.rebind(&Binding { moved_ms, ..known }).await;
         }

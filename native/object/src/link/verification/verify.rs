@@ -3,7 +3,6 @@
 use crate::error::StoreError;
 use crate::link::coordination::context::Link;
 use crate::link::coordination::faults::{Skipped, Work};
-use crate::link::decision::facts::losses_of;
 use crate::link::decision::hold_text::hold_text;
 use crate::link::decision::table::{Contents, Purpose};
 use crate::link::import::pairs::{Pair, Pairs, pairs};
@@ -69,7 +68,7 @@ impl<'link> Verifier<'link> {
         let batch = self.take_batch(&page, progress, &mut tally);
         let compared = self.compare_batch(&batch, &page, &skipped).await?;
         let unreadable = skipped.finish().await?.into_iter().map(Difference::from);
-        let mut differences = self.repair(&batch.keys, compared, batch.end.is_some()).await?;
+        let mut differences = self.repair(&batch.keys, compared).await;
         differences.extend(unreadable);
         if batch.next_offset > 0 && differences.is_empty() {
             progress.version = batch.large_version;
@@ -154,19 +153,8 @@ impl<'link> Verifier<'link> {
         }
     }
 
-    async fn repair(&self, keys: &[(&Bytes, &Pair)], compared: Vec<Found>, has_more: bool) -> Result<Vec<Difference>, Failure> {
-        let (link, name) = (self.link, &self.link.name);
-        let has_begun = self.purpose != Purpose::Verify && compared.iter().flatten().any(|found| found.is_repaired);
-        if has_begun && has_more && link.view.mode.imports() {
-            // Near its end, a repair leaves so few differences that an import would follow them.
-            let text = format!("A repair has begun. If it was interrupted, run 'openlake remote verify {name} --repair' again.");
-            let hold = |health: &mut Health| {
-                if health.hold.is_empty() {
-                    health.hold.clone_from(&text);
-                }
-            };
-            Health::update(link, &hold).await?;
-        }
+    async fn repair(&self, keys: &[(&Bytes, &Pair)], compared: Vec<Found>) -> Vec<Difference> {
+        let link = self.link;
         let repair = async |((key, pair), mut difference): (&(&Bytes, &Pair), Difference)| {
             difference.key = String::from_utf8_lossy(key).into_owned();
             let uploaded = match pair.ours.as_ref().filter(|head| !is_stub(head)) {
@@ -181,7 +169,7 @@ impl<'link> Verifier<'link> {
             difference
         };
         let differing = keys.iter().zip(compared).filter_map(|(key, found)| Some((key, found?)));
-        Ok(stream::iter(differing).map(repair).buffered(KEYS_AT_ONCE).collect().await)
+        stream::iter(differing).map(repair).buffered(KEYS_AT_ONCE).collect().await
     }
 }
 
@@ -208,7 +196,7 @@ fn count(tally: &mut Tally, difference: &Difference) {
 
 /// Notes the result of a verification. One of a prefix says nothing about the rest, so it only counts if no differences are known.
 pub(crate) async fn note_result(link: &Link, is_whole: bool, objects: u64, tally: &Tally) -> Result<(), StoreError> {
-    let (now_ms, uploads) = (link.coordinator().wall_ms(), link.view.mode.uploads());
+    let now_ms = link.coordinator().wall_ms();
     let note = |health: &mut Health| {
         if !is_whole {
             if health.found.differences() == 0 && tally.differences() > 0 {
@@ -220,8 +208,7 @@ pub(crate) async fn note_result(link: &Link, is_whole: bool, objects: u64, tally
         (health.failure, health.running) = (String::new(), None);
         if tally.losses() == 0 {
             health.hold.clear();
-            health.is_wary = false;
-        } else if link.view.mode.imports() && (!health.hold.is_empty() || uploads && losses_of(tally, "").is_bulk()) {
+        } else if link.view.mode.imports() {
             health.hold = hold_text(link, "", tally);
         }
     };
