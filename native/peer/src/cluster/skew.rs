@@ -4,25 +4,54 @@
 use crate::MAX_SKEW_MS;
 use openlake_io::Instant;
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 /// The last word of every peer about its clock.
 #[derive(Debug, Default)]
 pub struct Skew {
-    /// Each node's last clock sample in milliseconds, with its arrival time on this node's monotonic clock.
-    heard: BTreeMap<u32, (u64, Instant)>,
+    heard: BTreeMap<u32, Sample>,
     /// When the clocks were compared last.
     compared: Option<Instant>,
     /// This node's clock was far ahead at that time. The peers' samples may have been stale because this process was stalled.
     was_ahead: bool,
 }
 
+/// A node's clock in milliseconds, with its arrival time on this node's monotonic clock.
+#[derive(Debug)]
+struct Sample {
+    time_ms: u64,
+    arrived: Instant,
+    /// Since when the node's later messages have shown a much earlier time.
+    contradicted: Option<Instant>,
+}
+
+impl Sample {
+    fn time_by(&self, now: Instant) -> u64 {
+        self.time_ms + now.since(self.arrived).as_millis() as u64
+    }
+}
+
+/// After a pause of this process, the messages that have waited in its sockets show old times, as if all other clocks had been set back.
+/// It has read them within this time.
+const BACKLOG_TIME: Duration = Duration::from_secs(2);
 /// Between two comparisons, as long as this node's clock is a sound one; clocks are heard with every message.
 const COMPARED_EVERY_NANOSECONDS: u64 = 100_000_000;
 
 impl Skew {
     /// Records that a peer's clock read `time_ms`.
     pub fn note(&mut self, node: u32, time_ms: u64, now: Instant) {
-        self.heard.insert(node, (time_ms, now));
+        if let Some(known) = self.heard.get_mut(&node)
+            && time_ms + MAX_SKEW_MS / 2 < known.time_by(now)
+            && now.since(*known.contradicted.get_or_insert(now)) < BACKLOG_TIME
+        {
+            return;
+        }
+        let sample = Sample {
+            time_ms,
+            arrived: now,
+            contradicted: None,
+        };
+        self.heard.insert(node, sample);
     }
 
     /// Forgets the clocks of all but these nodes. Those of a removed pool could otherwise outvote the remaining ones.
@@ -45,8 +74,7 @@ impl Skew {
     /// Milliseconds that `wall_ms` is ahead of the median of all clocks known, this one included; 0 when it is not. Of two in the middle
     /// the lower one counts: half of the clocks are no majority, so nothing can be written anyway, and what is refused does no harm.
     pub fn lead_ms(&self, wall_ms: u64, now: Instant) -> u64 {
-        let by_now = |(time_ms, at): &(u64, Instant)| time_ms + now.0.saturating_sub(at.0) / 1_000_000;
-        let mut clocks: Vec<u64> = self.heard.values().map(by_now).chain([wall_ms]).collect();
+        let mut clocks: Vec<u64> = self.heard.values().map(|sample| sample.time_by(now)).chain([wall_ms]).collect();
         clocks.sort_unstable();
         let median = clocks.get((clocks.len() - 1) / 2).copied().unwrap_or(wall_ms);
         wall_ms.saturating_sub(median)
@@ -69,6 +97,18 @@ mod tests {
         skew.note(2, 11_000, Instant(0));
         assert_eq!(skew.lead_ms(900_000, Instant(0)), 889_000);
         assert_eq!(skew.lead_ms(10_500, Instant(0)), 0);
+    }
+
+    #[test]
+    fn messages_that_waited_during_a_pause_do_not_set_the_clock_back() {
+        let mut skew = Skew::default();
+        let mut lead_ms = |time_ms, seconds| {
+            (1..3).for_each(|node| skew.note(node, time_ms, Instant(seconds * SECOND)));
+            skew.lead_ms(100_000 + seconds * 1000, Instant(seconds * SECOND))
+        };
+        assert_eq!([lead_ms(100_000, 0), lead_ms(100_100, 15), lead_ms(116_000, 16)], [0; 3]);
+        // Their clocks are really set back.
+        assert_eq!([lead_ms(57_000, 17), lead_ms(59_000, 19)], [0, 60_000]);
     }
 
     #[test]
