@@ -12,6 +12,8 @@ const SHORTEST_WAIT_SECONDS: f64 = 0.001;
 /// A reservation takes at most this many tokens in one turn: the bytes of a block, which is the least that a download asks for.
 /// Transfers thus share a limit equally, however much each reserves. The allocator also sees a steady rate.
 const TURN_TOKENS: u64 = 128 << 10;
+/// Under a low limit, turns are shorter. Otherwise those of many nodes would end together, and the allocator would forgive that burst.
+const TURNS_PER_SECOND: u64 = 16;
 
 /// What a limit counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -80,6 +82,11 @@ impl Limiter {
         self.tokens(Unit::Requests).put_back();
     }
 
+    /// Reverses [`Limiter::charge_requests`].
+    pub fn refund_charged_requests(&self, count: u64) {
+        self.tokens(Unit::Requests).refund_charge(count);
+    }
+
     /// Counts requests that cannot be refused or delayed any more. Later ones are refused instead.
     pub fn charge_requests(&self, count: u64, now: Instant) {
         self.tokens(Unit::Requests).charge(count, now);
@@ -96,9 +103,9 @@ impl Limiter {
     }
 
     pub fn reserve(self: &Arc<Self>, unit: Unit, amount: u64, now: Instant) -> Reservation {
-        let turn_tokens = amount.min(TURN_TOKENS);
-        let later_tokens = amount - turn_tokens;
         let mut tokens = self.tokens(unit);
+        let turn_tokens = next_turn(&tokens, amount);
+        let later_tokens = amount - turn_tokens;
         tokens.expect(later_tokens);
         Reservation {
             position: tokens.reserve(turn_tokens, now),
@@ -117,6 +124,11 @@ impl Limiter {
     fn tokens(&self, unit: Unit) -> MutexGuard<'_, TokenBucket> {
         self.0[unit as usize].lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+fn next_turn(tokens: &TokenBucket, wanted: u64) -> u64 {
+    let most = tokens.limit_per_second().map_or(TURN_TOKENS, |limit| limit / TURNS_PER_SECOND);
+    wanted.min(most.clamp(1, TURN_TOKENS))
 }
 
 /// Tokens that become due in turns with other reservations. If it is dropped, those that are not due are returned.
@@ -139,7 +151,7 @@ impl Reservation {
                 return Some(Duration::from_secs_f64(seconds.clamp(SHORTEST_WAIT_SECONDS, LONGEST_WAIT_SECONDS)));
             }
             tokens.settle(self.turn_tokens, true);
-            self.turn_tokens = self.later_tokens.min(TURN_TOKENS);
+            self.turn_tokens = next_turn(&tokens, self.later_tokens);
             self.later_tokens -= self.turn_tokens;
             tokens.cancel_expected(self.turn_tokens);
             self.position = tokens.reserve(self.turn_tokens, now);
@@ -153,5 +165,27 @@ impl Drop for Reservation {
         let mut tokens = self.limiter.tokens(self.unit);
         tokens.settle(self.turn_tokens, false);
         tokens.cancel_expected(self.later_tokens);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_use_of_a_low_limit_is_reported_every_second() {
+        let limiter = Limiter::new(Share::Assigned(0.125));
+        let limit = RateLimit {
+            requests_per_second: None,
+            bytes_per_second: Some(64 << 10),
+        };
+        limiter.set_limit(limit, Instant(0));
+        let mut reservation = limiter.reserve(Unit::Bytes, 3 << 20, Instant(0));
+        for second in 0..60 {
+            let now = Instant(0).after(Duration::from_secs(second));
+            assert!(reservation.delay(now).is_some());
+            let used = limiter.take_demand(Unit::Bytes, now).map(|demand| demand.used);
+            assert_eq!(used, Some(if second == 0 { 16 << 10 } else { 8 << 10 }));
+        }
     }
 }

@@ -114,6 +114,12 @@ impl TokenBucket {
         self.charged += tokens;
     }
 
+    /// Reverses [`TokenBucket::charge`]. Those that were reported as used stay so.
+    pub fn refund_charge(&mut self, tokens: u64) {
+        self.add(tokens as f64);
+        self.charged = self.charged.saturating_sub(tokens);
+    }
+
     /// Takes tokens, and returns the position at which they are due.
     pub fn reserve(&mut self, tokens: u64, now: Instant) -> f64 {
         self.refill(now);

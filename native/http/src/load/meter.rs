@@ -172,19 +172,32 @@ impl Meter {
         }
     }
 
-    /// Notes one more key of a batch whose response can wait.
-    pub fn note_key(self: &Rc<Self>) -> Option<Pacing> {
+    /// Notes one more key of a batch whose response can wait. A key that was denied counts only for the user.
+    pub fn note_key(self: &Rc<Self>, is_authorized: bool) -> Option<Pacing> {
         let mut request = self.request.borrow_mut();
         request.further_requests += 1;
-        self.pace(&mut request, |request, now| request.reserve(Unit::Requests, 1, now))
+        self.pace(&mut request, |request, now| {
+            let bucket = request.bucket.take_if(|_| !is_authorized);
+            request.reserve(Unit::Requests, 1, now);
+            request.bucket = request.bucket.take().or(bucket);
+        })
     }
 
-    /// Notes further keys of a batch that is answered at once. Later requests pay for them.
+    /// Notes further keys that were looked up for a batch that is answered at once. Later requests pay for them.
     pub fn charge_keys(&self, count: u64) {
         let mut request = self.request.borrow_mut();
         request.further_requests += count;
         for limiter in request.limiting(Unit::Requests).filter_map(|subject| subject.limiter.as_ref()) {
             limiter.charge_requests(count, self.runtime.now());
+        }
+    }
+
+    /// Such a batch was denied, so its keys count only for the user.
+    pub fn refund_keys_to_bucket(&self) {
+        let request = self.request.borrow();
+        let bucket = request.bucket.as_ref().filter(|_| request.is_limited);
+        if let Some(limiter) = bucket.and_then(|bucket| bucket.limiter_of(Unit::Requests)) {
+            limiter.refund_charged_requests(request.further_requests);
         }
     }
 

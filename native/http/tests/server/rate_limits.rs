@@ -128,6 +128,24 @@ fn batches_are_charged_to_a_bucket_only_if_their_caller_has_a_permission_there()
 }
 
 #[test]
+fn denied_keys_of_a_batch_leave_the_limit_of_the_bucket_to_others() {
+    const ROLE: &str = "role ci\nid AROA1\npath /\nallow\naction s3:getobject\nresource arn:aws:s3:::bucket/k\n";
+    let (allowed, denied) = ("k\n".repeat(500), "closed\n".repeat(500));
+    let batches = [
+        ("exists", format!("k\n{denied}"), 403),
+        ("exists", format!("{allowed}closed\n"), 403),
+        ("batch", format!("{denied}k\n"), 200),
+    ];
+    for (operation, keys, status) in batches {
+        with_server(async |world: World| {
+            prepare(&world, &[("signer", ROLE), ("rate-limit", "requests-per-second 20\n")]).await;
+            assert_eq!(as_role(&world, post(operation, &keys)).await.status, status);
+            assert_eq!(as_role(&world, Ask::new("GET", "/bucket/k")).await.status, 200, "{operation}");
+        });
+    }
+}
+
+#[test]
 fn a_condition_on_tags_charges_a_bucket_only_if_some_tags_would_allow_the_caller() {
     const ROLE: &str = "role ci\nid AROA1\npath /\n\
                         allow\naction s3:getobject\nresource arn:aws:s3:::bucket/open/*\n\

@@ -138,9 +138,10 @@ impl<O: Objects> Transfer<'_, O> {
         if self.meter.pacing_limit(true).is_some() {
             self.flush(false).await?;
         }
-        for (index, entry) in entries.iter().enumerate() {
-            // The request itself was charged for the first key.
-            if let Some(pacing) = (index > 0).then(|| self.meter.note_key()).flatten() {
+        let mut was_authorized = None;
+        for entry in entries {
+            // Each key pays before the next, when its outcome is known. The request itself was charged for one.
+            if let Some(pacing) = was_authorized.and_then(|was_authorized| self.meter.note_key(was_authorized)) {
                 self.flush(false).await?;
                 self.window.during(self.is_paused, pacing).await;
             }
@@ -164,6 +165,7 @@ impl<O: Objects> Transfer<'_, O> {
                 }
             }
             let status = self.record(entry, &outcome);
+            was_authorized = Some(status != 403);
             match outcome {
                 Ok(mut opened) => match opened.buffered.take() {
                     Some(pieces) => self.response.add_buffered(opened, pieces),

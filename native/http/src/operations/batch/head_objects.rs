@@ -1,7 +1,8 @@
 //! HeadObjects (`POST /BUCKET?exists`): one bit for each key.
 
 use crate::access::admit::admit_batch;
-use crate::errors::Failure;
+use crate::errors::{Failure, code};
+use crate::load::meter::Meter;
 use crate::message::reply::{Content, Reply};
 use crate::objects::Objects;
 use crate::operations::batch::cache_lookup::look_up;
@@ -45,20 +46,23 @@ pub(crate) async fn head_objects<O: Objects>(
         return Ok(reply_with(bitmaps));
     }
     // Parsed twice: a list of short keys takes many times its size once parsed.
-    let mut count = 0_usize;
-    for entry in FORMAT.entries(&body)? {
+    for (index, entry) in FORMAT.entries(&body)?.enumerate() {
         entry?;
-        count += 1;
-        if count.is_multiple_of(1024) {
+        if (index + 1).is_multiple_of(1024) {
             state.runtime.bulk_turn().await;
         }
     }
-    input.meter.charge_keys(count.saturating_sub(1) as u64);
-    if shared.is_cache {
-        // One denied key fails the request, which then must not have pinned the others.
-        each_key(state, request, &shared, &body, Pass::Check).await?;
+    // One denied key fails the request, which then must not have pinned the others.
+    let first_pass = if shared.is_cache { Pass::Check } else { Pass::LookUp };
+    let found = each_key(state, request, &shared, &body, (first_pass, Some(&input.meter))).await;
+    if found.as_ref().is_err_and(|failure| failure.code == code::AccessDenied) {
+        input.meter.refund_keys_to_bucket();
     }
-    Ok(reply_with(each_key(state, request, &shared, &body, Pass::LookUp).await?))
+    let mut bitmap = found?;
+    if shared.is_cache {
+        bitmap = each_key(state, request, &shared, &body, (Pass::LookUp, None)).await?;
+    }
+    Ok(reply_with(bitmap))
 }
 
 fn bitmap_of(found: &[Presence], wanted: Presence) -> Vec<u8> {
@@ -66,13 +70,13 @@ fn bitmap_of(found: &[Presence], wanted: Presence) -> Vec<u8> {
     found.chunks(8).map(byte).collect()
 }
 
-/// The bitmap, by one HeadObject for each key.
+/// The bitmap, by one HeadObject for each key. The meter is charged for each key but the first, once it was allowed.
 async fn each_key<O: Objects>(
     state: &ServerState<O>,
     request: &Request<'_>,
     shared: &Shared,
     body: &Bytes,
-    pass: Pass,
+    (pass, meter): (Pass, Option<&Meter>),
 ) -> Result<Vec<u8>, Failure> {
     let lookups = FORMAT.entries(body)?.flatten();
     let lookups = lookups.map(|entry| async move { shared.exists(state, request, &entry, pass).await });
@@ -81,6 +85,7 @@ async fn each_key<O: Objects>(
     while let Some((index, exists)) = results.next().await {
         bitmap.resize(index / 8 + 1, 0);
         bitmap[index / 8] |= u8::from(exists?) << (index % 8);
+        meter.filter(|_| index > 0).inspect(|meter| meter.charge_keys(1));
         if (index + 1).is_multiple_of(CONCURRENCY) {
             state.runtime.yield_bulk().await;
         }
