@@ -1,6 +1,7 @@
 /** Whether the data is safe, as a state, a headline and a summary. Pure. */
 import type { ClusterStatus, HealthState, Tolerance } from '../cluster-api/contract.ts';
-import { acceptsWrites, assessSet, isSlow, mayLackShards, type SlotFacts } from '../layout/health.ts';
+import { acceptsWrites, assessSet, isSlow, mayLackShards, type SetFacts } from '../layout/health.ts';
+import { defaultWriteQuorum } from '../layout/quorum.ts';
 import { count } from '../text/count.ts';
 import type { Facts } from './findings.ts';
 import { partitioned } from './members.ts';
@@ -87,16 +88,21 @@ function available(state: HealthState, facts: Facts, tolerance: Tolerances): Ver
     const restoring = `Reads and writes work. Full redundancy is being restored${scopeOf(state, facts)}.`;
     return verdict(`Your data is ${isSafe ? 'safe' : 'available'}, and healing`, restoring, risk);
   }
-  const missing = describeMissing(drives.map((drive) => drive.facts));
+  const missing = describeMissing(facts.sets.map((set) => set.facts));
   if (isAtRisk) return verdict('Your data is at risk', missing, risk);
   const stopsWrites = isExhausted(tolerance.writes, 'nodes');
   const next = risk || (stopsWrites ? 'One more node failure could stop writes.' : '');
   return verdict(`Your data is ${isSafe ? 'safe' : 'available'}, with less redundancy`, missing, next);
 }
 
-function describeMissing(slots: readonly SlotFacts[]): string {
+/** A write leaves the slow drives out only if the others are a default write quorum. */
+const waitsForSlowDrives = (set: SetFacts): boolean => set.slots.filter((slot) => !isSlow(slot)).length < defaultWriteQuorum(set);
+
+function describeMissing(sets: readonly SetFacts[]): string {
+  const slots = sets.flatMap((set) => set.slots);
   const absent = slots.filter((slot) => !acceptsWrites(slot)).length;
   const slow = count(slots.filter(isSlow).length, 'slow drive');
+  if (absent === 0 && sets.some(waitsForSlowDrives)) return `Reads and writes work, but writes wait for ${slow}.`;
   if (absent === 0) return `Reads and writes work, and avoid ${slow}.`;
   return `Reads and writes work without ${count(absent, 'drive')}${slots.some(isSlow) ? `, and with ${slow}` : ''}.`;
 }

@@ -29,6 +29,11 @@ test('one report of a slow node degrades its set, and names it with the evidence
   assert.deepEqual([nodes[3]?.state, nodes[3]?.reason], ['Degraded', 'the node is slow']);
 });
 
+test('writes are not said to avoid more slow drives than the write quorum can spare', () => {
+  const { summary } = assess(listing(sampleSlowMember(3, 'Node'), sampleSlowMember(4, 'Node')));
+  assert.match(summary, /^Reads and writes work, but writes wait for 4 slow drives\./);
+});
+
 test('each cause has its own title and next step, and a slow drive leaves the others of its node healthy', () => {
   const { problems, nodes } = assess(
     listing(sampleSlowMember(3, 'Node'), sampleSlowMember(4, 'Link'), sampleSlowMember(5, 'Drive', { drive: 1 })),
