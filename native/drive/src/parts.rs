@@ -31,6 +31,7 @@ use crate::repair::queue::RepairQueue;
 use crate::shards::intake::Intakes;
 use crate::shards::probe::Probes;
 use crate::shards::read::ShardReader;
+use crate::shards::read_queue::ReadQueue;
 use crate::volume::{DeviceParts, Volume};
 use openlake_io::Runtime;
 use std::rc::Rc;
@@ -50,6 +51,7 @@ pub(crate) struct Parts {
     pub capacity: Rc<Capacity>,
     pub repairs: Rc<RepairQueue>,
     pub reader: Rc<ShardReader>,
+    pub read_queue: Rc<ReadQueue>,
     pub intakes: Rc<Intakes>,
     pub probes: Probes,
     pub marks: Rc<Marks>,
@@ -113,6 +115,7 @@ impl Parts {
             runtime: runtime.clone(),
             storage,
             rebuilding: Rebuilding::default(),
+            read_queue: ReadQueue::new(runtime),
             probes: Probes::new(device, &capacity),
             queries: Queries::new(device, &index, &reader, &acceptor),
             cleaner: Rc::new(Cleaner::new(device, records, &reader, &marks, &intakes)),

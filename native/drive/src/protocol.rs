@@ -3,6 +3,7 @@
 mod answer;
 pub mod ballot;
 pub mod cache;
+mod call;
 pub(crate) mod chunk;
 pub mod client_request;
 pub mod common_prefix;
@@ -26,6 +27,7 @@ mod watermark;
 pub use answer::{Answer, Covers, ShardBytes};
 pub use ballot::{Ballot, WriteId};
 pub use cache::{CacheRoute, CacheUsage, MAX_LOOKUPS};
+pub use call::{Cancellations, ReadCall};
 pub use chunk::{Block, Chunk};
 pub use client_request::{ClientRequest, SuppliedBlocks, Verifier};
 pub(crate) use common_prefix::put_behind_prefix;

@@ -3,4 +3,5 @@
 pub mod intake;
 pub mod probe;
 pub mod read;
+pub mod read_queue;
 pub mod stage;

@@ -105,7 +105,7 @@ pub fn describe(error: StoreError) -> (&'static str, String) {
         StoreError::Unknown(text) => (code::ServiceUnavailable, unknown_outcome(&text)),
         StoreError::Busy => (
             code::SlowDown,
-            no_effect("The server's memory for request and response bodies is exhausted"),
+            no_effect("Too many requests are waiting for the server's memory for bodies, or for its drives"),
         ),
         StoreError::Moved => (
             code::SlowDown,

@@ -34,7 +34,7 @@ pub enum StoreError {
     Unavailable(String),
     /// 503, outcome unknown.
     Unknown(String),
-    /// 503, nothing was changed: too many bodies are on their way.
+    /// 503, nothing was changed: too many requests wait for memory or for the drives.
     Busy,
     /// 503, nothing was changed: the object has moved to another erasure set, and the request could not follow it.
     Moved,

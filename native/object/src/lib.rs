@@ -104,6 +104,7 @@ pub use openlake_drive::CacheUsage;
 pub use openlake_encryption::{DataKey, KeyRing, MasterKey};
 pub use openlake_peer::{AddressCredits, CLIENT_KEEPALIVE_TIMEOUT, ClientCredit, ClientRegion};
 pub use openlake_peer::{Bearer, Protection};
+pub use openlake_qos::User;
 pub use openlake_remote::{Mode, Target};
 pub use read::rdma::Piece;
 pub use rebalance::status::{RebalanceOptions, RebalanceStatus};

@@ -26,6 +26,7 @@ pub(crate) mod noncurrent_key;
 pub(crate) mod operation;
 pub(crate) mod placement;
 pub(crate) mod quorum;
+pub(crate) mod read_load;
 pub(crate) mod recent_reads;
 pub(crate) mod redirect;
 pub(crate) mod router;

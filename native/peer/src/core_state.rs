@@ -77,6 +77,9 @@ pub struct CoreState {
     pub jobs: RefCell<Option<crate::JobHandler>>,
     pub health: RefCell<Option<crate::JobHandler>>,
     pub events: RefCell<Vec<EventListener>>,
+    /// The reads that this core has asked of its node's drives, and those that it has given up.
+    pub local_reads: Cell<u64>,
+    pub cancellations: Arc<openlake_drive::Cancellations>,
     /// Some peer's session began.
     pub arrived: Notify,
 }

@@ -5,6 +5,7 @@
 //! closes after its last response.
 
 mod backoff;
+pub mod cancel;
 mod connection;
 mod estimate;
 mod frame_probe;
@@ -289,7 +290,10 @@ impl PeerConnection {
             .push(kind, id, message)
             .map_err(|error| CallError::Unreachable(error.to_string()))?;
         self.shared.paths.add(path, asking.bulk_bytes as u64);
-        self.outcome(&line, id, bytes, asking.timed, end).await
+        let canceling = self.canceling(&line, id, asking.answer_bytes > 0);
+        let outcome = self.outcome(&line, id, bytes, asking.timed, end).await;
+        canceling.disarm();
+        outcome
     }
 
     /// Awaits the outcome of a request that was just queued.

@@ -6,7 +6,7 @@ use crate::SlotId;
 use crate::codec::RequestEnvelope;
 use foldhash::HashMap;
 use futures_channel::oneshot;
-use openlake_drive::{Answer, ClientRequest, Drive, ExpectedShard, Request, Route, WriteId};
+use openlake_drive::{Answer, ClientRequest, Drive, ExpectedShard, ReadCall, Request, Route, WriteId};
 use openlake_io::{RemoteHandle, Runtime};
 use std::cell::RefCell;
 use std::future::Future;
@@ -21,6 +21,10 @@ pub type Answering = Pin<Box<dyn Future<Output = Answer>>>;
 pub trait SlotServer {
     /// Handles one request. The work continues even if the caller stops waiting.
     fn handle(&self, route: Route, request: Request) -> Answering;
+    /// The same for a request that may be dropped before its work begins, once its call has ended.
+    fn handle_call(&self, route: Route, request: Request, _call: Option<ReadCall>) -> Answering {
+        self.handle(route, request)
+    }
     /// Answers at once what needs no waiting; `None`: it has to be handled.
     fn answer_in_memory(&self, _route: Route, _request: &Request) -> Option<Answer> {
         None
@@ -40,6 +44,9 @@ pub trait SlotServer {
 impl SlotServer for Drive {
     fn handle(&self, route: Route, request: Request) -> Answering {
         self.handle_routed(route, request)
+    }
+    fn handle_call(&self, route: Route, request: Request, call: Option<ReadCall>) -> Answering {
+        Drive::handle_call(self, route, request, call)
     }
     fn answer_in_memory(&self, route: Route, request: &Request) -> Option<Answer> {
         self.answer_routed_in_memory(route, request)
@@ -118,7 +125,7 @@ pub fn start(
     drive: &LocalDrive,
     address: Address,
     envelope: &RequestEnvelope,
-    mut request: Request,
+    (mut request, call): (Request, Option<ReadCall>),
     done: impl FnOnce(Reply) + 'static,
 ) {
     if let Request::OpenIntake(shard) = &mut request {
@@ -132,7 +139,7 @@ pub fn start(
         }
         // Poll once inline, so that a cache hit needs no task. Slower requests get their own task, which cannot be canceled halfway.
         // Its first poll registers its waker.
-        let mut answering = server.handle(route, request);
+        let mut answering = server.handle_call(route, request, call);
         match answering.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
             Poll::Ready(answer) => done(Reply { generation: own, answer }),
             Poll::Pending => runtime.spawn(async move {
@@ -161,7 +168,7 @@ pub fn start(
         runtime.spawn(async move {
             let _ = sender.send(Reply {
                 generation: own,
-                answer: server.handle(route, request).await,
+                answer: server.handle_call(route, request, call).await,
             });
         });
     }));

@@ -121,6 +121,8 @@ impl Mesh {
             jobs: RefCell::default(),
             health: RefCell::default(),
             events: RefCell::default(),
+            local_reads: Cell::default(),
+            cancellations: Arc::default(),
             arrived: Notify::default(),
         });
         options.drives.into_iter().for_each(|drive| shared.put_drive(drive));

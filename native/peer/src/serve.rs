@@ -19,13 +19,14 @@ use crate::local::{self, Reply};
 use crate::transport::incoming::{Incoming, Received};
 use crate::transport::outgoing::Outgoing;
 use crate::transport::stream::Stream;
-use openlake_drive::{Answer, Request};
+use openlake_drive::{Answer, ReadCall, Request};
 use openlake_io::{Instant, Listener, Notify, Socket};
 use session::{Asker, Offered, Running, Session};
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::rc::Rc;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// The maximum bytes of a session's requests in flight. It exceeds a link's own limit, so only a peer that ignores that limit is throttled.
@@ -153,6 +154,7 @@ impl Sessions {
             granting: granting::Granting::default(),
             offered: RefCell::default(),
             deliveries: RefCell::default(),
+            cancellations: Arc::default(),
             exposed: incoming.exposed(),
             shared: shared.clone(),
             running: Cell::default(),
@@ -187,6 +189,7 @@ impl Sessions {
         shared.sessions.set(self.open.borrow().len());
         session.outgoing.close();
         session.granting.end();
+        session.cancellations.cancel_all();
         session.deliveries.borrow_mut().clear();
         session.stream.shutdown();
     }
@@ -294,6 +297,10 @@ impl Session {
                 self.take_lease(id, decode_all(head, bulk).map_err(unreadable)?);
                 Ok(())
             }
+            FrameKind::Cancel => {
+                self.cancellations.cancel(id);
+                Ok(())
+            }
             FrameKind::Queued => {
                 self.granting.hear(decode_all(head, bulk).map_err(unreadable)?);
                 Ok(())
@@ -332,6 +339,11 @@ impl Session {
         self.let_go_of_overdue(now);
         let place = self.count_until(now.after(COUNTED_FOR), running);
         let deadline = Duration::from_millis(envelope.deadline_ms.into());
+        let call = asker.as_ref().filter(|_| request.blocks_to_read() > 0).map(|asker| ReadCall {
+            cancellations: self.cancellations.clone(),
+            id: asker.id,
+            deadline: now.after(deadline),
+        });
         let done = move |reply: Reply| {
             drop(passage);
             // After the deadline, the caller has stopped waiting.
@@ -344,6 +356,13 @@ impl Session {
             }
             drop(place);
         };
-        local::start(&shared.runtime, &drive, shared.address(envelope.slot), &envelope, request, done);
+        local::start(
+            &shared.runtime,
+            &drive,
+            shared.address(envelope.slot),
+            &envelope,
+            (request, call),
+            done,
+        );
     }
 }

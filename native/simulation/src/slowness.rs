@@ -9,8 +9,8 @@ use std::time::Duration;
 /// A drive of 1 MiB/s, a link of 6 Mbit/s, or a process that runs for 10 ms in every 190. `slot` is one of the node's.
 pub fn slowness(cause: SlowCause, slot: SlotId) -> SimSlowness {
     match cause {
-        SlowCause::Drive => SimSlowness::Drive {
-            path: drive_path(slot),
+        SlowCause::Drive => SimSlowness::Drives {
+            paths: vec![drive_path(slot)],
             bytes_per_second: 1 << 20,
         },
         SlowCause::Link => SimSlowness::Link {

@@ -22,6 +22,7 @@ mod linked_buckets;
 mod loss_of_power;
 mod lost_index;
 mod mutations;
+mod overload;
 mod overwritten_reads;
 mod read_costs;
 mod rebalancing;

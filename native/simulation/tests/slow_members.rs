@@ -194,6 +194,17 @@ fn a_slow_node_is_used_at_once_when_another_one_fails_also_under_a_minimal_quoru
 }
 
 #[test]
+fn a_slow_node_is_healed_at_once_when_no_spare_shard_is_left() {
+    let mut work = Workload::on(PRODUCTION);
+    work.make_slow(SlowCause::Link);
+    assert_eq!(work.holders_of_new(["a", "b"]), [14; 2]);
+    work.scene.cluster.kill(5);
+    work.scene.cluster.run_for(Duration::from_secs(30));
+    work.assert_named(&[(SLOW, SlowCause::Link)]);
+    assert_eq!(["a", "b"].map(|key| work.scene.heads(key).len()), [14; 2]);
+}
+
+#[test]
 fn two_slow_nodes_are_named_and_reads_avoid_both_but_writes_cannot() {
     let mut work = Workload::on(PRODUCTION);
     work.scene.cluster.set_slow(3, Some(SlowCause::Node));

@@ -237,7 +237,7 @@ test('a served folder answers discovery and batches', async () => {
   assert.deepEqual(await discover(send), {
     product: 'openlake',
     clusterId: '0'.repeat(64),
-    clusterVersion: 7,
+    clusterVersion: 8,
     features: ['batch', 'exists'],
     nodes: [{ name: 'node-0', endpoint: new URL(served.env['AWS_ENDPOINT_URL'] ?? '').origin }],
   });

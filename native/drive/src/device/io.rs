@@ -157,10 +157,10 @@ impl DriveIo {
     pub async fn read(&self, place: Place, length: usize) -> io::Result<AlignedBuffer> {
         let (region, _, offset) = self.locate(place)?;
         self.counters.reads.add(1);
-        self.counters.read_bytes.add(length as u64);
         let start = self.runtime.now();
         let _asking = self.ask(start);
         let buffer = region.read(offset, length).await?;
+        self.counters.read_bytes.add(length as u64);
         self.counters.read_latency.add(start, self.runtime.now());
         if buffer.len() < length {
             let text = format!(

@@ -4,10 +4,12 @@ use crate::drive::Drive;
 use crate::drive::handoff::OWN_ROUTE;
 use crate::handoff::gate::{PageRequest, omitting};
 use crate::protocol::{
-    Answer, ClientRequest, Covers, ExpectedShard, Key, MAX_READ_NAMES, Request, Route, ScanRows, ShardName, Space, Verifier, Want, WriteId,
+    Answer, ClientRequest, Covers, ExpectedShard, Key, MAX_READ_NAMES, ReadCall, Request, Route, ScanRows, ShardName, Space, Verifier,
+    Want, WriteId,
 };
 use crate::queries::copy::HeldBlocks;
 use crate::repair::change_log::{CHANGE_LOG, ChangePage, LogPosition};
+use crate::shards::read_queue::ReadTurn;
 use bytes::Bytes;
 use futures_util::future::{LocalBoxFuture, join_all, ready};
 
@@ -71,13 +73,17 @@ impl Drive {
     }
     /// Decides one request (atomically per key) and answers when the answer is durable where it must be.
     pub fn handle_routed(&self, route: Route, request: Request) -> LocalBoxFuture<'static, Answer> {
-        self.answer_client(route, request, Verifier::Drive)
+        self.handle_call(route, request, None)
     }
-    fn answer_client(&self, route: Route, request: Request, verifier: Verifier) -> LocalBoxFuture<'static, Answer> {
+    /// The same. If the request has to wait for other reads, it is dropped once its `call` has ended.
+    pub fn handle_call(&self, route: Route, request: Request, call: Option<ReadCall>) -> LocalBoxFuture<'static, Answer> {
+        self.answer_client(route, request, Verifier::Drive, call)
+    }
+    fn answer_client(&self, route: Route, request: Request, verifier: Verifier, call: Option<ReadCall>) -> LocalBoxFuture<'static, Answer> {
         if !self.parts().cache.serves(route, &request) {
             self.note_read(&request);
         }
-        self.answer(route, request, verifier)
+        self.answer(route, request, verifier, call)
     }
     /// The shard that a client may supply under this write id.
     pub fn expected_shard(&self, write_id: WriteId) -> Option<ExpectedShard> {
@@ -86,14 +92,14 @@ impl Drive {
     /// Serves a client that has a grant.
     pub fn serve_client(&self, route: Route, request: ClientRequest) -> LocalBoxFuture<'static, Answer> {
         match request {
-            ClientRequest::Read(request, verifier) => self.answer_client(route, *request, verifier),
+            ClientRequest::Read(request, verifier) => self.answer_client(route, *request, verifier, None),
             ClientRequest::Supply(blocks) => {
                 let intakes = self.parts().intakes.clone();
                 let Some(part) = intakes.admit(*blocks) else {
                     return Box::pin(ready(Answer::NotStaged));
                 };
                 let (write_id, length) = (part.write_id, part.chunk.len() as u64);
-                let staging = self.answer(route, Request::Stage(part), Verifier::Drive);
+                let staging = self.answer(route, Request::Stage(part), Verifier::Drive, None);
                 Box::pin(async move {
                     let answer = staging.await;
                     intakes.note_staged(write_id, length, &answer);
@@ -108,7 +114,7 @@ impl Drive {
     }
     /// The same for a request of the drive's healer, whose reads of parts do not count as clients'.
     pub fn handle_own(&self, request: Request) -> LocalBoxFuture<'static, Answer> {
-        self.answer(OWN_ROUTE, request, Verifier::Drive)
+        self.answer(OWN_ROUTE, request, Verifier::Drive, None)
     }
     /// Each key passes the gate before and after its read, as that of a `Read` does.
     async fn read_many(&self, route: Route, bucket: u64, names: Vec<Bytes>) -> Answer {
@@ -129,9 +135,31 @@ impl Drive {
         });
         Answer::States(join_all(reads).await)
     }
-    fn answer(&self, route: Route, request: Request, verifier: Verifier) -> LocalBoxFuture<'static, Answer> {
+    /// `None`: the drive has stopped working, so the read will be refused like any other. The error is the answer to a call that has ended.
+    async fn await_read_turn(&self, blocks: u64, call: Option<&ReadCall>) -> Result<Option<ReadTurn>, Answer> {
+        let parts = self.parts();
+        let is_working = || !parts.health.is_closed() && !parts.health.is_closing() && parts.io.why_silent().is_none();
+        let is_awaited = || call.is_none_or(|call| call.is_awaited(parts.runtime.now()));
+        if !is_working() {
+            return Ok(None);
+        }
+        match parts.read_queue.begin(blocks, || is_working() && is_awaited()).await {
+            None if !is_awaited() => Err(Answer::Failed("the caller stopped waiting for the read".to_owned())),
+            turn => Ok(turn),
+        }
+    }
+    fn answer(&self, route: Route, request: Request, verifier: Verifier, call: Option<ReadCall>) -> LocalBoxFuture<'static, Answer> {
         let drive = self.clone();
         Box::pin(async move {
+            // A cache takes a late answer for a miss, so its reads do not queue.
+            let _turn = match request.blocks_to_read() {
+                blocks if blocks == 0 || route.cache.is_some() => None,
+                blocks if let Some(turn) = drive.parts().read_queue.try_begin(blocks) => Some(turn),
+                blocks => match Box::pin(drive.await_read_turn(blocks, call.as_ref())).await {
+                    Ok(turn) => turn,
+                    Err(answer) => return answer,
+                },
+            };
             if let Some(refusal) = drive.why_refused(&request) {
                 return refusal;
             }

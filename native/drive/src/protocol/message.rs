@@ -4,7 +4,7 @@ use crate::protocol::ballot::{Ballot, WriteId};
 use crate::protocol::chunk::Chunk;
 use crate::protocol::handoff::HandoffState;
 use crate::protocol::intake::ExpectedShard;
-use crate::protocol::key::{Key, Space};
+use crate::protocol::key::{Key, RESERVED_BUCKET, Space};
 use crate::protocol::record::Record;
 use crate::protocol::shows::Shows;
 use crate::protocol::slice::Slice;
@@ -52,6 +52,9 @@ pub const MAX_INLINE_SHARDS: usize = 64;
 pub const MAX_READ_NAMES: usize = 64;
 /// The largest payload that `ReadMany` returns a shard of.
 pub const SMALL_PAYLOAD_BYTES: u64 = 16 << 10;
+
+/// A drive reads the records of this many small objects in about the time of a block.
+const RECORDS_PER_BLOCK: usize = 8;
 
 /// A request to one drive.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -195,4 +198,21 @@ pub enum Request {
     /// Writes, flushes and reads the blocks, and keeps nothing. The answer is `Blocks`, with the same ones.
     Probe(StagePart),
     Load,
+}
+
+impl Request {
+    /// The blocks of users' data that it may read. The cluster's own records do not count, because all requests depend on them.
+    pub fn blocks_to_read(&self) -> u64 {
+        match self {
+            Request::Read { key, .. } | Request::Blocks { key, .. } if key.bucket == RESERVED_BUCKET => 0,
+            Request::Read { want, .. } => match want {
+                Want::Blocks { count, .. } => u64::from(*count),
+                Want::Slice(slice) | Want::GuessedSlice(slice) => u64::from(slice.length > 0),
+                Want::Heads | Want::Base => 0,
+            },
+            Request::Blocks { count, .. } => u64::from(*count),
+            Request::ReadMany { names, .. } => names.len().div_ceil(RECORDS_PER_BLOCK) as u64,
+            _ => 0,
+        }
+    }
 }

@@ -1,6 +1,5 @@
 //! What CopyObject and UploadPartCopy have in common: the source's bytes become the body of a write, and the reply is XML.
 
-use crate::request::conditions::names_etag;
 use crate::access::object::authorize_source;
 use crate::body::copied_body::{CopiedBody, CopiedBytes};
 use crate::body::crc_etag::CrcEtag;
@@ -12,6 +11,7 @@ use crate::objects::Objects;
 use crate::operations::object_reply::{describe_write, modified_seconds, version_in};
 use crate::request::Request;
 use crate::request::conditions;
+use crate::request::conditions::names_etag;
 use crate::request::copy_source::{self, CopySource};
 use crate::request::encryption;
 use crate::state::ServerState;
@@ -58,7 +58,9 @@ pub(crate) async fn open_source<O: Objects>(
         encryption::must_open(customer.as_ref(), bucket, &source.key, &info)?;
     }
     let has_if_match = names_etag(request.fields.get("x-amz-copy-source-if-match"));
-    let opening = state.objects.get(Purpose::Copy, bucket, &source.key, source.version, range, has_if_match);
+    let opening = state
+        .objects
+        .get(Purpose::Copy, bucket, &source.key, source.version, range, has_if_match);
     let (info, _, length, mut reader) = match opening.await {
         Err(StoreError::InvalidRange { size }) => return Err(beyond(size)),
         Err(StoreError::IsDeleteMarker(_)) => {

@@ -1,13 +1,13 @@
 //! GetObject and HeadObject with `partNumber`: one part of a multipart object. The response has the part count, so that clients can read
 //! the parts in parallel. Any other object has a single part.
 
-use crate::request::conditions::names_etag;
 use crate::access::object::authorize_read;
 use crate::errors::{Failure, code};
 use crate::message::reply::{Content, Reply};
 use crate::objects::Objects;
 use crate::operations::lifecycle_headers::with_expiration;
 use crate::operations::object_reply::{evaluate_conditions, object_head, wants_checksum, with_body};
+use crate::request::conditions::names_etag;
 use crate::request::{Request, encryption};
 use crate::state::ServerState;
 use bytes::Bytes;

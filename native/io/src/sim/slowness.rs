@@ -8,8 +8,8 @@ use std::time::Duration;
 /// What is slow about a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SimSlowness {
-    /// The files below a path are read and written one after another, at this rate.
-    Drive { path: PathBuf, bytes_per_second: u64 },
+    /// The files below each path are read and written one after another, at this rate.
+    Drives { paths: Vec<PathBuf>, bytes_per_second: u64 },
     /// Each connection to or from another node carries this much in each direction, with a further delay.
     Link { bytes_per_second: u64, delay: Duration },
     /// Its process runs only at the beginning of each period.
@@ -20,7 +20,8 @@ pub enum SimSlowness {
 #[derive(Default)]
 pub(crate) struct Slow {
     kind: Option<SimSlowness>,
-    drive_busy_until: u64,
+    /// By the position of its path.
+    drive_busy_until: BTreeMap<usize, u64>,
     /// By connection and sending side.
     link_busy_until: BTreeMap<(u64, usize), u64>,
 }
@@ -37,8 +38,10 @@ impl Slow {
     }
     pub fn disk_delay(&mut self, now: u64, file: &Path, bytes: usize) -> u64 {
         match &self.kind {
-            Some(SimSlowness::Drive { path, bytes_per_second }) if file.starts_with(path) => {
-                queue(&mut self.drive_busy_until, now, bytes, *bytes_per_second)
+            Some(SimSlowness::Drives { paths, bytes_per_second })
+                if let Some(drive) = paths.iter().position(|path| file.starts_with(path)) =>
+            {
+                queue(self.drive_busy_until.entry(drive).or_default(), now, bytes, *bytes_per_second)
             }
             _ => 0,
         }

@@ -21,17 +21,19 @@ use crate::body::memory::Hold;
 use crate::body::stripe::{INLINE_BYTES, geometry_of, shards_needed};
 use crate::error::StoreError;
 use crate::protocol::evaluate::{Finding, Found};
-use crate::read::gather::{Gather, STRAGGLER_FACTOR};
+use crate::read::gather::Gather;
 use crate::read::locate_range::locate_range;
+use crate::read::plan::Goal;
 use crate::read::resolve::resolve;
+use crate::read::round::{Reply, Round};
 use crate::read::slices::Slices;
 use crate::read::version::Located;
 use crate::set::operation::Operation;
-use crate::set::slot_mask::{SlotMask, bit, count};
+use crate::set::slot_mask::{SlotMask, bit, count, mask_of};
+use crate::set::slot_order::{read_order, small_object_order};
 use openlake_drive::mutation::{Mutation, is_on};
 use openlake_drive::{Ballot, Head, Kind, Want};
 use std::rc::Rc;
-use std::time::Duration;
 
 /// What a reader needs of a version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -87,9 +89,9 @@ pub(crate) async fn locate(operation: &Rc<Operation>, need: Need) -> Result<Opti
     }
     let mut incomplete = None;
     loop {
-        let mut gather = ask_first_slots(operation, need);
-        let finding = collect_answers(&mut gather, need, incomplete).await?;
-        let Some(mut located) = conclude(operation, &mut gather, finding, need).await? else {
+        let mut gather = Gather::new(operation, want_of(operation, need));
+        let (finding, unheard) = collect_answers(&mut gather, need, incomplete).await?;
+        let Some(mut located) = conclude(&mut gather, finding, unheard, need).await? else {
             return Ok(None);
         };
         if let Need::Range(_) = need {
@@ -117,71 +119,73 @@ fn outlives_overwrite(head: &Head) -> bool {
 }
 
 /// Asks further slots until the answers are final, or none is left. `incomplete`: the version of which the round before lacked shards.
-async fn collect_answers(gather: &mut Gather, need: Need, incomplete: Option<Ballot>) -> Result<Finding, StoreError> {
-    let (operation, quorum) = (gather.operation.clone(), gather.operation.quorum);
-    let mut all_asked = false;
+/// Also returns the slots that have neither answered nor failed.
+async fn collect_answers(gather: &mut Gather, need: Need, incomplete: Option<Ballot>) -> Result<(Finding, SlotMask), StoreError> {
+    let operation = gather.operation.clone();
+    let mut round = Round::new(&operation, first_goal(&operation, need), gather.weight());
     let finding = loop {
-        let reply = gather.next(time_to_wait(gather, need, all_asked, incomplete)).await;
-        if reply == Some(true) && gather.answers.len() >= quorum.read() {
+        let reply = round.next(gather).await;
+        if reply == Some(Reply::Useful) && gather.answers.len() >= operation.quorum.read() {
             let finding = gather.evaluate();
             if is_final(&finding, need) {
                 break finding;
             }
         }
-        if reply == Some(true) && matches!(need, Need::Small { .. }) {
-            gather.ask_for_enough_shards();
-        }
-        match reply {
+        match (round.plan.goal, reply) {
             _ if operation.router.has_moved() => return Err(StoreError::Moved),
-            None if all_asked => break gather.evaluate(),
-            Some(_) if all_asked && gather.is_idle() => break gather.evaluate(),
-            // One more slot for each that is late.
-            None => {
-                let hedged = gather.ask_more(gather.pending().max(1));
-                operation.caller().count_degraded(|reads| reads.hedged += hedged as u64);
-                all_asked = hedged == 0;
+            (Goal::Everyone { .. }, None) => break gather.evaluate(),
+            (Goal::Everyone { .. }, Some(_)) => round.plan.goal = goal_of_all(gather, need, incomplete),
+            (Goal::Quorum { needed, .. }, Some(Reply::Useful)) if matches!(need, Need::Small { .. }) => {
+                round.plan.goal = goal_of_wider(gather, needed).unwrap_or(round.plan.goal);
             }
+            (_, Some(Reply::Useful)) => {}
             // A slot failed, or the answers of all that were asked are inconclusive.
-            Some(is_good) if !all_asked && (!is_good || gather.is_idle()) => {
-                gather.ask_more(usize::MAX);
-                all_asked = true;
-            }
-            Some(_) => {}
+            (_, Some(Reply::Useless) | None) => round.plan.restart_with(goal_of_all(gather, need, incomplete)),
         }
     };
-    Ok(finding)
+    Ok((finding, round.plan.unasked() | round.plan.awaited()))
 }
 
-fn ask_first_slots(operation: &Rc<Operation>, need: Need) -> Gather {
-    let want = match need {
+fn want_of(operation: &Operation, need: Need) -> Want {
+    match need {
         Need::Peek => operation.target().properties().peek,
         Need::Head | Need::Range(_) => Want::Heads,
         Need::Data { first, count } => Want::Blocks { first, count },
         Need::Small { count } => Want::Blocks { first: 0, count },
-    };
-    let mut gather = Gather::new(operation, want);
-    match need {
-        Need::Peek | Need::Head | Need::Range(_) => drop(gather.ask_more(operation.quorum.read())),
-        Need::Data { .. } => drop(gather.ask_more(operation.quorum.read_data())),
-        Need::Small { .. } => gather.ask_for_small_object(),
     }
-    gather
 }
 
-/// How long the next answer is worth waiting for.
-fn time_to_wait(gather: &Gather, need: Need, all_asked: bool, incomplete: Option<Ballot>) -> Duration {
-    let operation = &gather.operation;
-    if !all_asked {
-        return operation.hedge_delay();
-    }
-    // Below W answers nothing can be resolved, and with too few shards nothing can be decoded. Only the late slots can help, unless another
-    // round is to come.
+fn first_goal(operation: &Operation, need: Need) -> Goal {
+    let quorum = operation.quorum;
+    let (first, needed) = match need {
+        Need::Peek | Need::Head | Need::Range(_) => (0, quorum.read()),
+        Need::Data { .. } => (0, quorum.read_data()),
+        Need::Small { .. } => (
+            mask_of(small_object_order(operation).into_iter().take(quorum.read())),
+            quorum.read(),
+        ),
+    };
+    Goal::Quorum { first, needed }
+}
+
+/// The goal for the newest version of the last answer, if that needs more shards than were `expected`.
+fn goal_of_wider(gather: &Gather, expected: usize) -> Option<Goal> {
+    let newest = gather.answers.last().and_then(|(_, state)| state.records.first());
+    let needed = newest.map(shards_needed).filter(|needed| *needed > expected)?;
+    // The first calls may have gone to parity slots, whose blocks would have to be decoded.
+    let first = mask_of(read_order(&gather.operation).into_iter().take(needed));
+    Some(Goal::Quorum { first, needed })
+}
+
+/// Below W answers nothing can be resolved, and with too few shards nothing can be decoded. Only the late slots can help then, unless
+/// another round is to come.
+fn goal_of_all(gather: &Gather, need: Need, incomplete: Option<Ballot>) -> Goal {
+    let quorum = gather.operation.quorum;
     let is_last_chance = |found: &Found| incomplete == Some(found.head.ballot) || gather.answers.len() < shards_needed(&found.head);
     let lacks_shards = || matches!(gather.evaluate(), Finding::Committed(found) if !need.is_met_by(&found) && is_last_chance(&found));
-    if gather.answers.len() < operation.quorum.write() || lacks_shards() {
-        return operation.deadline.remaining();
-    }
-    operation.hedge_delay() * STRAGGLER_FACTOR
+    let needs_all = gather.answers.len() >= quorum.write() && lacks_shards();
+    let needed = if needs_all { quorum.slots() } else { quorum.write() };
+    Goal::Everyone { needed, ignored: 0 }
 }
 
 /// Whether more answers would change nothing.
@@ -195,11 +199,11 @@ fn is_final(finding: &Finding, need: Need) -> bool {
 }
 
 /// The version found, resolved if it is in doubt. It may have too few holders.
-async fn conclude(operation: &Rc<Operation>, gather: &mut Gather, finding: Finding, need: Need) -> Result<Option<Located>, StoreError> {
-    let shards = std::mem::take(&mut gather.shards);
+async fn conclude(gather: &mut Gather, finding: Finding, unheard: SlotMask, need: Need) -> Result<Option<Located>, StoreError> {
+    let (operation, shards) = (&gather.operation, std::mem::take(&mut gather.shards));
     let located = |found: Found, shards| Located {
         shards,
-        unheard: gather.unheard(),
+        unheard,
         ..Located::new(found.head, found.holders)
     };
     match finding {

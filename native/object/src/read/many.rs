@@ -1,15 +1,16 @@
 //! Reads many small objects of one erasure set with one request to each of M drives. Further ones are asked for the objects that need more shards.
 //!
 //! It returns only what a single read would return at once: a version with a commit mark, whose blocks came with the heads. All other keys
-//! are left to [`crate::read::locate`], which hedges, resolves and reports.
+//! are left to [`crate::read::locate`], which resolves and reports.
 
 use crate::body::stripe::shards_needed;
 use crate::protocol::evaluate::{Finding, evaluate};
-use crate::read::fetches::Fetches;
-use crate::read::gather::STRAGGLER_FACTOR;
+use crate::read::plan::Goal;
+use crate::read::round::{Reading, Requests, Round, Weight};
 use crate::read::version::{Located, Version};
 use crate::set::operation::Operation;
-use crate::set::slot_order::small_object_order;
+use crate::set::slot_mask::{SlotMask, count};
+use crate::set::slot_order::{SlotOrder, small_object_order};
 use bytes::Bytes;
 use openlake_drive::{Answer, Head, KeyState, Kind, Request, SMALL_PAYLOAD_BYTES, ShardBytes};
 use smallvec::SmallVec;
@@ -25,6 +26,9 @@ struct Answers {
 
 /// The head and payload of each name, which must belong to the set of `operation`.
 pub(crate) async fn read_many(operation: &Rc<Operation>, names: Vec<Bytes>) -> Vec<Option<(Head, Vec<Bytes>)>> {
+    if operation.admit_read().is_err() {
+        return vec![None; names.len()];
+    }
     let (quorum, order) = (operation.quorum, small_object_order(operation));
     let recent = &operation.coordinator.recent_reads;
     let at_first = if recent.wide_objects.predicts(operation.key.bucket) {
@@ -33,12 +37,13 @@ pub(crate) async fn read_many(operation: &Rc<Operation>, names: Vec<Bytes>) -> V
         quorum.read()
     };
     let mut answers: Vec<Answers> = names.iter().map(|_| Answers::default()).collect();
-    ask(operation, &order[..at_first], names.iter().zip(&mut answers).collect()).await;
+    let all = Batch::new(operation, &order, names.iter().zip(&mut answers));
+    let slots = all.read(at_first, (operation.all_slots(), 0)).await;
     let incomplete = names
         .iter()
         .zip(&mut answers)
         .filter(|(_, answers)| answers.shards_needed() > at_first);
-    ask(operation, &order[at_first..quorum.read_data()], incomplete.collect()).await;
+    Batch::new(operation, &order, incomplete).read(quorum.read_data(), slots).await;
     let decode = |answers: Answers| {
         if !answers.needs_single_read {
             recent.note_object(operation.key.bucket, answers.shards_needed() > quorum.read());
@@ -48,27 +53,64 @@ pub(crate) async fn read_many(operation: &Rc<Operation>, names: Vec<Bytes>) -> V
     answers.into_iter().map(decode).collect()
 }
 
-async fn ask(operation: &Rc<Operation>, slots: &[u8], mut keys: Vec<(&Bytes, &mut Answers)>) {
-    if keys.is_empty() {
-        return;
+/// The keys of one round.
+struct Batch<'round> {
+    operation: &'round Rc<Operation>,
+    order: &'round SlotOrder,
+    names: Vec<Bytes>,
+    answers: Vec<&'round mut Answers>,
+}
+
+impl<'round> Batch<'round> {
+    fn new(
+        operation: &'round Rc<Operation>,
+        order: &'round SlotOrder,
+        keys: impl Iterator<Item = (&'round Bytes, &'round mut Answers)>,
+    ) -> Self {
+        let (names, answers) = keys.map(|(name, answers)| (name.clone(), answers)).unzip();
+        Batch {
+            operation,
+            order,
+            names,
+            answers,
+        }
     }
-    let shard_bytes = operation.coordinator.first_bytes.mean().min(SMALL_PAYLOAD_BYTES);
-    let request = Request::ReadMany {
-        bucket: operation.key.bucket,
-        names: keys.iter().map(|(name, _)| (*name).clone()).collect(),
-    };
-    let mut fetches = Fetches::default();
-    for slot in slots {
-        fetches.ask(operation, *slot, request.clone(), shard_bytes * keys.len() as u64);
+
+    fn request(&self) -> Request {
+        let (bucket, names) = (self.operation.key.bucket, self.names.clone());
+        Request::ReadMany { bucket, names }
     }
-    while !fetches.is_empty() {
-        match fetches.next(operation, operation.hedge_delay() * STRAGGLER_FACTOR).await {
-            Some((slot, Ok(Answer::States(states)))) if states.len() == keys.len() => {
-                keys.iter_mut()
+
+    /// Until `needed` slots have answered. It takes and returns the slots that are left to ask, and those that have answered.
+    async fn read(mut self, needed: usize, slots: (SlotMask, SlotMask)) -> (SlotMask, SlotMask) {
+        if self.names.is_empty() {
+            return slots;
+        }
+        let weight = Weight::Blocks(self.request().blocks_to_read());
+        let mut round = Round::continuing(self.operation, Goal::Quorum { first: 0, needed }, weight, slots);
+        while count(round.plan.useful()) < needed && round.next(&mut self).await.is_some() && !self.operation.router.has_moved() {}
+        (round.plan.unasked(), round.plan.useful())
+    }
+}
+
+impl Reading for Batch<'_> {
+    fn order(&self) -> SlotOrder {
+        self.order.clone()
+    }
+    fn ask(&self, slot: u8, requests: &mut Requests) {
+        let shard_bytes = self.operation.coordinator.first_bytes.mean().min(SMALL_PAYLOAD_BYTES);
+        requests.send(slot, self.request(), shard_bytes * self.names.len() as u64);
+    }
+    fn receive(&mut self, slot: u8, answer: Answer) -> bool {
+        match answer {
+            Answer::States(states) if states.len() == self.answers.len() => {
+                self.answers
+                    .iter_mut()
                     .zip(states)
-                    .for_each(|((_, answers), state)| answers.add(slot, state));
+                    .for_each(|(answers, state)| answers.add(slot, state));
+                true
             }
-            _ => return keys.into_iter().for_each(|(_, answers)| answers.needs_single_read = true),
+            _ => false,
         }
     }
 }

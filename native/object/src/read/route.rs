@@ -2,6 +2,8 @@
 
 use crate::error::StoreError;
 use crate::read::gather::Gather;
+use crate::read::plan::Goal;
+use crate::read::round::{Round, Weight};
 use crate::set::bucket_view::Terms;
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
@@ -27,14 +29,10 @@ pub(crate) async fn confirm_home(coordinator: &Rc<Coordinator>, key: &Key, terms
 pub(crate) async fn prove_home(operation: &Rc<Operation>) -> Result<(), StoreError> {
     let needed = operation.quorum.read();
     let mut gather = Gather::new(operation, Want::Heads);
-    gather.ask_more(needed);
-    while gather.answers.len() < needed && !gather.is_idle() && !operation.deadline.remaining().is_zero() {
-        let counts = gather.next(operation.hedge_delay()).await == Some(true);
+    let mut round = Round::new(operation, Goal::Quorum { first: 0, needed }, Weight::Heads);
+    while gather.answers.len() < needed && round.next(&mut gather).await.is_some() {
         if operation.router.has_moved() {
             return Err(StoreError::Moved);
-        }
-        if !counts {
-            gather.ask_more(usize::MAX);
         }
     }
     match gather.answers.len() {

@@ -2,16 +2,16 @@
 
 use crate::body::stripe::{Geometry, geometry_of};
 use crate::metadata::lost::loss_mark;
-use crate::read::fetches::Fetches;
-use crate::read::gather::STRAGGLER_FACTOR;
-use crate::set::operation::{Operation, USUAL_PAUSE};
-use crate::set::slot_mask::{SlotMask, bit};
+use crate::read::plan::Goal;
+use crate::read::round::{Reading, Requests, Round, Weight};
+use crate::set::operation::Operation;
+use crate::set::slot_mask::{SlotMask, bit, mask_of};
+use crate::set::slot_order::{SlotOrder, quorum_order};
 use bytes::Bytes;
 use openlake_drive::{Answer, Head, KeyState, Request, ShardBytes, Slice, SliceBytes, Want, WriteId};
 use smallvec::SmallVec;
 use std::ops::Range;
 use std::rc::Rc;
-use std::time::Duration;
 
 /// The slices that hold some payload bytes, in order, each with its slot.
 pub(crate) type SlicePlan = SmallVec<(u8, Slice), 2>;
@@ -62,88 +62,72 @@ pub(crate) struct Slices {
     pub unusable: SlotMask,
 }
 
-/// Requests of one round.
-pub(crate) struct SliceRequests {
-    operation: Rc<Operation>,
-    pending: Fetches,
-    at_hand: SmallVec<(u8, Answer), 2>,
-    /// The slot of each request that has no answer yet, and whether it wants bytes.
-    open: SmallVec<(u8, bool), 4>,
-    pub asked: SlotMask,
-    /// One for each slot that has answered.
-    pub states: SmallVec<(u8, KeyState), 4>,
-    pub slices: Slices,
+/// One for each slot that has answered.
+type States = SmallVec<(u8, KeyState), 4>;
+
+/// The requests of one round.
+pub(crate) struct SliceReading<'round> {
+    operation: &'round Rc<Operation>,
+    slices: &'round mut Slices,
+    wanted: &'round [(u8, Slice)],
+    want: fn(Slice) -> Want,
+    of_others: Want,
+    states: States,
 }
 
-impl SliceRequests {
-    pub fn new(operation: &Rc<Operation>, slices: Slices) -> SliceRequests {
-        SliceRequests {
-            operation: operation.clone(),
-            pending: Fetches::default(),
-            at_hand: SmallVec::new(),
-            open: SmallVec::new(),
-            asked: 0,
-            states: SmallVec::new(),
-            slices,
-        }
+impl Reading for SliceReading<'_> {
+    fn order(&self) -> SlotOrder {
+        quorum_order(self.operation)
     }
-
-    pub fn ask(&mut self, slot: u8, want: Want) {
-        let bytes = match want {
-            Want::Slice(slice) | Want::GuessedSlice(slice) => u64::from(slice.length),
-            _ => 0,
+    fn ask(&self, slot: u8, requests: &mut Requests) {
+        let mut send = |want, bytes: u32| {
+            let key = self.operation.key.clone();
+            requests.send(slot, Request::Read { key, want }, bytes.into());
         };
-        self.asked |= bit(slot);
-        self.open.push((slot, bytes > 0));
-        let key = self.operation.key.clone();
-        let request = Request::Read { key, want };
-        match self.operation.call_in_memory(slot, &request) {
-            Some(answer) => self.at_hand.push((slot, answer)),
-            None => self.pending.ask(&self.operation, slot, request, bytes),
+        let mut own = self.wanted.iter().filter(|(other, _)| *other == slot).peekable();
+        if own.peek().is_none() {
+            send(self.of_others, 0);
         }
+        own.for_each(|(_, slice)| send((self.want)(*slice), slice.length));
     }
-
-    /// The requests without an answer that want bytes, and the others.
-    pub fn open_requests(&self) -> (usize, usize) {
-        let for_bytes = self.open.iter().filter(|(_, wants_bytes)| *wants_bytes).count();
-        (for_bytes, self.open.len() - for_bytes)
-    }
-
-    /// Doing without a slice costs k blocks, so it is awaited for longer.
-    pub fn slice_timeout(&self) -> Duration {
-        (self.operation.hedge_delay() * STRAGGLER_FACTOR).max(USUAL_PAUSE)
-    }
-
-    /// Takes up the next answer or failure. False: none came in time.
-    pub async fn receive(&mut self, wait: Duration) -> bool {
-        let (slot, answer) = match self.at_hand.pop() {
-            Some((slot, answer)) => (slot, Some(answer)),
-            None => match self
-                .pending
-                .next(&self.operation, wait.min(self.operation.deadline.remaining()))
-                .await
-            {
-                Some((slot, result)) => (slot, result.ok()),
-                None => return false,
-            },
-        };
-        if let Some(position) = self.open.iter().position(|(open, _)| *open == slot) {
-            self.open.swap_remove(position);
-        }
+    fn receive(&mut self, slot: u8, answer: Answer) -> bool {
         match answer {
-            Some(Answer::State { state, shard }) => self.note_state(slot, state, shard.map(Content::Blocks)),
-            Some(Answer::Slice { state, slice }) => self.note_state(slot, state, Some(Content::Slice(slice))),
-            _ => self.slices.unusable |= bit(slot),
+            Answer::State { state, shard } => self.note_state(slot, state, shard.map(Content::Blocks)),
+            Answer::Slice { state, slice } => self.note_state(slot, state, Some(Content::Slice(slice))),
+            _ => return false,
         }
         true
     }
+}
 
-    /// Does without the bytes that are still to come.
-    pub fn give_up_on_bytes(&mut self) {
-        let late = self.open.iter().filter(|(_, wants_bytes)| *wants_bytes);
-        self.slices.unusable |= late.fold(0, |mask, (slot, _)| mask | bit(*slot));
-        self.open.retain(|(_, wants_bytes)| !*wants_bytes);
-        self.operation.caller().count_degraded(|reads| reads.hedged += 1);
+impl<'round> SliceReading<'round> {
+    pub fn new(
+        operation: &'round Rc<Operation>,
+        slices: &'round mut Slices,
+        wanted: &'round [(u8, Slice)],
+        want: fn(Slice) -> Want,
+    ) -> Self {
+        SliceReading {
+            operation,
+            slices,
+            wanted,
+            want,
+            of_others: Want::Heads,
+            states: States::new(),
+        }
+    }
+
+    /// Until `needed` slots have answered and no slice is awaited. Slots without a slice are asked for `of_others`.
+    pub async fn run(mut self, needed: usize, of_others: Want) -> States {
+        self.of_others = of_others;
+        let (wanted, fallback) = (mask_of(self.wanted.iter().map(|(slot, _)| *slot)), self.operation.quorum.data());
+        let weight = if wanted == 0 { Weight::Heads } else { Weight::Blocks(1) };
+        let mut round = Round::new(self.operation, Goal::Slices { wanted, needed, fallback }, weight);
+        round.finish(&mut self).await;
+        // A late head does not speak against a slot's slice.
+        let excused = round.plan.useful() | round.plan.unasked() | round.plan.awaited() & !wanted;
+        self.slices.unusable |= self.operation.all_slots() & !excused;
+        self.states
     }
 
     fn note_state(&mut self, slot: u8, state: KeyState, content: Option<Content>) {
@@ -224,14 +208,7 @@ impl Slices {
         {
             return false;
         }
-        let mut requests = SliceRequests::new(operation, std::mem::take(self));
-        missing.iter().for_each(|(slot, slice)| requests.ask(*slot, Want::Slice(*slice)));
-        while requests.open_requests().0 > 0 {
-            if !requests.receive(requests.slice_timeout()).await {
-                requests.give_up_on_bytes();
-            }
-        }
-        *self = requests.slices;
+        SliceReading::new(operation, self, missing, Want::Slice).run(0, Want::Heads).await;
         missing.iter().all(|(slot, _)| self.unusable & bit(*slot) == 0)
     }
 

@@ -1,32 +1,49 @@
 //! Reads the blocks of one stripe, and verifies their checksums. Missing blocks are reconstructed from k others.
 
 use crate::body::stripe::shards_needed;
-use crate::read::fetches::Fetches;
+use crate::read::round::{Reading, Requests};
 use crate::read::version::{ReadError, Version};
-use crate::set::slot_mask::{SlotMask, bit};
-use crate::set::slot_order::likeliest_first;
+use crate::set::slot_mask::{SlotMask, bit, mask_of};
+use crate::set::slot_order::SlotOrder;
 use bytes::Bytes;
-use openlake_drive::{Answer, Block, Request, ShardBytes};
+use openlake_drive::{Answer, Block, ShardBytes};
 use openlake_io::AlignedBuffer;
-use openlake_peer::CallError;
 use smallvec::SmallVec;
-use std::ops::Range;
 
 /// Blocks of one stripe with their slots.
 pub(crate) type Blocks = SmallVec<(u8, Bytes), 4>;
 
-/// Requests for one stripe, and their results.
+/// What has come of one stripe.
 #[derive(Default)]
 struct Stripe {
     index: u64,
     have: SmallVec<Option<Bytes>, 4>,
     asked: SlotMask,
-    /// Slots that took too long. They may still answer.
-    late: SlotMask,
-    in_flight: SlotMask,
     damaged: SlotMask,
-    pending: Fetches,
     gone: bool,
+}
+
+impl Reading for (&Version, &mut Stripe) {
+    fn order(&self) -> SlotOrder {
+        self.0.order()
+    }
+    fn ask(&self, slot: u8, requests: &mut Requests) {
+        let (version, stripe) = self;
+        version.ask_for_blocks(requests, slot, stripe.index..stripe.index + 1);
+    }
+    fn receive(&mut self, slot: u8, answer: Answer) -> bool {
+        let (version, stripe) = self;
+        match answer {
+            Answer::Blocks(shard) if shard.write_id == version.head.write_id => {
+                if let Some(block) = shard.blocks.first() {
+                    version.keep(stripe, slot, block.as_ref());
+                }
+            }
+            Answer::Gone => stripe.gone |= version.holders & bit(slot) != 0,
+            _ => {}
+        }
+        stripe.have.get(usize::from(slot)).is_some_and(Option::is_some)
+    }
 }
 
 impl Version {
@@ -51,24 +68,19 @@ impl Version {
     pub async fn blocks_with(&self, index: u64, wanted: SlotMask, ahead: &[(u8, ShardBytes)]) -> Result<Blocks, ReadError> {
         let mut stripe = self.start(index, ahead);
         let needed = shards_needed(&self.head);
-        let mut hedged = false;
-        loop {
-            if let Some(blocks) = self.finished(&stripe, wanted, needed)? {
-                return Ok(blocks);
-            }
-            self.ask(&mut stripe, wanted, needed, hedged);
-            if stripe.in_flight == 0 {
-                return Err(self.failed(&stripe, needed));
-            }
-            match stripe.pending.next(&self.operation, self.hedge_delay()).await {
-                Some((slot, result)) => self.take(&mut stripe, slot, result),
-                None if self.operation.deadline.remaining().is_zero() => return Err(self.failed(&stripe, needed)),
-                None => {
-                    hedged = true;
-                    stripe.late |= stripe.in_flight;
-                }
-            }
+        if let Some(blocks) = self.finished(&stripe, wanted, needed)? {
+            return Ok(blocks);
         }
+        let have = mask_of((0..).zip(&stripe.have).filter_map(|(slot, block)| block.as_ref().map(|_| slot)));
+        let holders = match wanted.is_power_of_two() && stripe.asked == 0 {
+            _ if self.head.coding.replicated => 0,
+            true => self.holders_to_ask(),
+            false => self.holders,
+        };
+        let mut round = self.round(wanted, holders, have, 1);
+        round.finish(&mut (self, &mut stripe)).await;
+        stripe.asked |= !round.plan.unasked();
+        self.finished(&stripe, wanted, needed)?.ok_or_else(|| self.failed(&stripe, needed))
     }
 
     /// The stripe with the blocks that are known without asking: those that came before, and empty ones.
@@ -111,72 +123,6 @@ impl Version {
             *held = Some(block.bytes.clone());
             stripe.asked |= bit(slot);
         }
-    }
-
-    fn take(&self, stripe: &mut Stripe, slot: u8, result: Result<Answer, CallError>) {
-        stripe.in_flight &= !bit(slot);
-        stripe.late &= !bit(slot);
-        match result {
-            Ok(Answer::Blocks(shard)) if shard.write_id == self.head.write_id => {
-                if let Some(block) = shard.blocks.first() {
-                    self.keep(stripe, slot, block.as_ref());
-                }
-            }
-            Ok(Answer::Gone) => stripe.gone |= self.holders & bit(slot) != 0,
-            _ => {}
-        }
-    }
-
-    /// Asks for the wanted blocks. If one is late or missing, or no slot is known to have it, asks as many others as reconstruction needs.
-    fn ask(&self, stripe: &mut Stripe, wanted: SlotMask, needed: usize, hedged: bool) {
-        let slots = self.geometry.slots() as u8;
-        let has = |stripe: &Stripe, slot: u8| stripe.have.get(usize::from(slot)).is_some_and(Option::is_some);
-        let replicated = self.head.coding.replicated;
-        if !hedged && !replicated {
-            let is_single_block = wanted.is_power_of_two() && stripe.asked == 0;
-            let holders = if is_single_block { self.holders_to_ask() } else { self.holders };
-            for slot in (0..slots).filter(|slot| wanted & holders & bit(*slot) != 0) {
-                if !has(stripe, slot) && stripe.asked & bit(slot) == 0 && !self.operation.avoids(slot) {
-                    self.send(stripe, slot);
-                }
-            }
-            let on_the_way = |slot: &u8| has(stripe, *slot) || stripe.in_flight & bit(*slot) != 0;
-            if (0..slots).filter(|slot| wanted & bit(*slot) != 0).all(|slot| on_the_way(&slot)) {
-                return;
-            }
-        }
-        let sure = (0..slots)
-            .filter(|slot| has(stripe, *slot) || stripe.in_flight & !stripe.late & bit(*slot) != 0)
-            .count();
-        let others = likeliest_first(
-            &self.operation,
-            (0..slots).filter(|slot| stripe.asked & bit(*slot) == 0 && !has(stripe, *slot)),
-            self.holders,
-        );
-        for slot in others.into_iter().take(needed.saturating_sub(sure)) {
-            self.send(stripe, slot);
-        }
-    }
-
-    fn send(&self, stripe: &mut Stripe, slot: u8) {
-        if stripe.late != 0 {
-            self.operation.caller().count_degraded(|reads| reads.hedged += 1);
-        }
-        stripe.asked |= bit(slot);
-        stripe.in_flight |= bit(slot);
-        self.fetch_blocks(&mut stripe.pending, slot, stripe.index..stripe.index + 1);
-    }
-
-    /// Asks a slot for its blocks of some stripes.
-    pub fn fetch_blocks(&self, fetches: &mut Fetches, slot: u8, stripes: Range<u64>) {
-        let request = Request::Blocks {
-            key: self.operation.key.clone(),
-            write_id: self.head.write_id,
-            first: u32::try_from(stripes.start).unwrap_or(u32::MAX),
-            count: u32::try_from(stripes.end - stripes.start).unwrap_or(u32::MAX),
-        };
-        let bytes = stripes.map(|index| self.geometry.block_length(usize::from(slot), index)).sum();
-        fetches.ask(&self.operation, slot, request, bytes);
     }
 
     /// The wanted blocks, if they have come or can be reconstructed.

@@ -11,8 +11,10 @@ use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
 use bytes::{Bytes, BytesMut};
 use futures_channel::oneshot;
+use futures_util::future::{Either, select};
 use openlake_peer::{ClientRegion, DeliveredBlock};
 use std::collections::VecDeque;
+use std::pin::pin;
 use std::rc::Rc;
 
 /// The blocks that one call asks of a drive: enough that the cost of the call hardly matters.
@@ -227,13 +229,15 @@ impl StripeReader {
             let Some((length, hold)) = self.next_span() else { return };
             let first = self.position;
             self.position += length;
-            let (sender, receiver) = oneshot::channel();
+            let (mut sender, receiver) = oneshot::channel();
             let (version, moved) = (self.version.clone(), self.moved.get_or_insert_default().clone());
             version.operation.deadline.restart();
             self.version.operation.coordinator.runtime.spawn(async move {
-                let pieces = moved_version::read(&version, &moved, first, length).await;
                 // If the reader is gone, the bytes are not needed.
-                let _ = sender.send(pieces);
+                let reading = pin!(moved_version::read(&version, &moved, first, length));
+                if let Either::Left((pieces, _)) = select(reading, sender.cancellation()).await {
+                    let _ = sender.send(pieces);
+                }
             });
             self.ahead.push_back((receiver, hold));
         }

@@ -1,17 +1,18 @@
 //! One version and the slots that hold it: reads byte ranges of its payload.
 
-use crate::body::stripe::{Geometry, geometry_of};
+use crate::body::stripe::{Geometry, geometry_of, shards_needed};
 use crate::error::StoreError;
 use crate::metadata::lost::LostRanges;
+use crate::read::plan::Goal;
+use crate::read::round::{Requests, Round, Weight};
 use crate::read::slices::Slices;
 use crate::set::operation::Operation;
-use crate::set::slot_mask::{SlotMask, bit};
-use crate::set::slot_order::substitution;
+use crate::set::slot_mask::{SlotMask, bit, mask_of};
+use crate::set::slot_order::{SlotOrder, likeliest_first, substitution};
 use bytes::Bytes;
-use openlake_drive::{Head, ShardBytes};
+use openlake_drive::{Head, Request, ShardBytes};
 use std::ops::Range;
 use std::rc::Rc;
-use std::time::Duration;
 
 /// The version that an operation decided on.
 #[derive(Clone, Debug)]
@@ -40,8 +41,7 @@ impl Located {
         }
     }
     pub fn for_slices(operation: &Operation, head: Head, slices: Slices) -> Located {
-        let all = operation.slots().fold(0, |mask, slot| mask | bit(slot));
-        let holders = all & !slices.unusable;
+        let holders = operation.all_slots() & !slices.unusable;
         Located {
             slices: Some(slices),
             ..Located::new(head, holders)
@@ -132,12 +132,35 @@ impl Version {
         used.map_or(0, |chosen| bit(chosen.data)) & !self.holders & !self.unusable
     }
 
-    /// After this time, other slots are asked in addition to the slow ones.
-    pub fn hedge_delay(&self) -> Duration {
+    /// A round for the blocks of `wanted` in some stripes. `holders` are asked for their own, and the blocks of `have` are here already.
+    pub(super) fn round(&self, wanted: SlotMask, holders: SlotMask, have: SlotMask, stripes: u64) -> Round {
+        let slots = 0..self.geometry.slots() as u8;
+        let is_likely = |slot: &u8| wanted & holders & !have & bit(*slot) != 0 && !self.operation.avoids(*slot);
+        let goal = Goal::Blocks {
+            wanted,
+            likely: mask_of(slots.clone().filter(is_likely)),
+            needed: shards_needed(&self.head),
+        };
+        let mut round = Round::continuing(&self.operation, goal, Weight::Blocks(stripes), (mask_of(slots), have));
         if self.unhurried {
-            return self.operation.coordinator.deadline / 8;
+            round.set_hedge_delay(self.operation.coordinator.deadline / 8);
         }
-        self.operation.hedge_delay()
+        round
+    }
+
+    pub(super) fn order(&self) -> SlotOrder {
+        likeliest_first(&self.operation, 0..self.geometry.slots() as u8, self.holders)
+    }
+
+    pub(super) fn ask_for_blocks(&self, requests: &mut Requests, slot: u8, stripes: Range<u64>) {
+        let request = Request::Blocks {
+            key: self.operation.key.clone(),
+            write_id: self.head.write_id,
+            first: u32::try_from(stripes.start).unwrap_or(u32::MAX),
+            count: u32::try_from(stripes.end - stripes.start).unwrap_or(u32::MAX),
+        };
+        let bytes = stripes.map(|index| self.geometry.block_length(usize::from(slot), index)).sum();
+        requests.send(slot, request, bytes);
     }
 
     /// Whether so many bytes are read as slices. The chunks of an encrypted range can reach beyond a stripe.

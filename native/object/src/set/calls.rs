@@ -21,9 +21,6 @@ impl<Reply> Calls<Reply> {
     pub fn push(&mut self, call: LocalBoxFuture<'static, Reply>) {
         self.0.push(call);
     }
-    pub fn len(&self) -> usize {
-        self.0.len()
-    }
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -60,7 +57,7 @@ mod tests {
             assert_eq!(calls.next().now_or_never(), None);
             sender.send(slot).expect("the call waits");
             assert_eq!(calls.next().now_or_never(), Some(Some(Ok(slot))));
-            assert_eq!(calls.len(), slot);
+            assert_eq!(calls.0.len(), slot);
         }
         assert_eq!(calls.next().now_or_never(), Some(None));
     }

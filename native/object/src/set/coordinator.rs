@@ -18,6 +18,7 @@ use crate::set::key_queue::KeyQueue;
 use crate::set::manifest_cache::ManifestCache;
 use crate::set::narrow_coding;
 use crate::set::node_work::CoreWork;
+use crate::set::read_load::ReadLoad;
 use crate::set::recent_reads::RecentReads;
 use crate::set::routing::Routing;
 use crate::set::slot_calls::SlotCalls;
@@ -91,6 +92,8 @@ pub(crate) struct Coordinator {
     /// again.
     pub preserve_budget: Rc<BodyBudget>,
     pub drive_queues: DriveQueues,
+    pub hedge_budget: HedgeBudget,
+    pub read_load: RefCell<ReadLoad>,
     /// Requests of clients that move bytes, so far: healing steps back while there are many.
     pub client_requests: Cell<u64>,
     /// Of reads until their first bytes, and of small writes.
@@ -110,7 +113,6 @@ pub(crate) struct Coordinator {
     boot: u32,
     ballots: Arc<Ballots>,
     cluster_version: Arc<RecordedVersion>,
-    hedge_budget: HedgeBudget,
     turns: Cell<u64>,
     codes: RefCell<HashMap<(u8, u8), Rc<Code>>>,
     buckets: OnceCell<Weak<dyn BucketRevisions>>,
@@ -129,6 +131,7 @@ impl Coordinator {
             key_queue: KeyQueue::default(),
             hints: Hints::default(),
             hedge_budget: HedgeBudget::default(),
+            read_load: RefCell::default(),
             turns: Cell::default(),
             body_budget: BodyBudget::new(options.body_bytes),
             preserve_budget: BodyBudget::new(PRESERVE_BYTES),
@@ -201,11 +204,6 @@ impl Coordinator {
     /// A client reads or writes bytes.
     pub fn note_client(&self) {
         self.client_requests.set(self.client_requests.get() + 1);
-    }
-    /// Whether a read may be hedged before the longest hedge delay.
-    pub fn allows_hedge(&self) -> bool {
-        let hedges = self.degraded_reads.borrow().hedged;
-        self.hedge_budget.allows_hedge(self.client_requests.get(), hedges)
     }
     /// Records the latency of a client's request that has succeeded.
     pub fn note_served(&self, began: Instant) {

@@ -1,10 +1,9 @@
 //! Lets the calls of one core to a congested drive wait by user (fair-shares.md, "Drives").
 
 use crate::body::stripe::BLOCK_SHIFT;
-use futures_util::future::LocalBoxFuture;
-use openlake_drive::{Answer, Request};
+use openlake_drive::Request;
 use openlake_io::{Instant, Runtime};
-use openlake_peer::{CallError, SlotId};
+use openlake_peer::SlotId;
 use openlake_qos::{Gate, GatePolicy, Passage, Permit, User};
 use std::cell::RefCell;
 use std::time::Duration;
@@ -14,16 +13,13 @@ const POLICY: GatePolicy = GatePolicy {
     congested: Duration::from_millis(4),
     keeps_total: true,
 };
-/// A drive reads the records of this many small objects in about the time of a block.
-const RECORDS_PER_BLOCK: usize = 8;
 
 /// The work of a call, in blocks. `None`: it never waits, because a write is acknowledged before its last records are answered, and these
 /// must have been sent by then.
 pub(super) fn blocks_of(request: &Request) -> Option<u64> {
     let blocks = match request {
         Request::Read { .. } => 1,
-        Request::Blocks { count, .. } => u64::from(*count),
-        Request::ReadMany { names, .. } => (names.len() / RECORDS_PER_BLOCK) as u64,
+        Request::Blocks { .. } | Request::ReadMany { .. } => request.blocks_to_read(),
         Request::Stage(part) => part.chunk.len() as u64 >> BLOCK_SHIFT,
         _ => return None,
     };
@@ -46,7 +42,7 @@ pub(crate) struct DriveTurn<'core> {
     user: User,
     sent: Instant,
     pub has_waited: bool,
-    permit: Option<Permit>,
+    _permit: Option<Permit>,
 }
 
 impl DriveQueues {
@@ -78,50 +74,12 @@ impl DriveQueues {
             user,
             sent: self.runtime.now(),
             has_waited,
-            permit,
+            _permit: permit,
         })
     }
 }
 
-type Call = LocalBoxFuture<'static, Result<Answer, CallError>>;
-
-/// A read in flight. If it is abandoned, as after a hedge, its drive still serves it. So it keeps its permit until then, or abandoned reads
-/// would fill the drive's queue.
-struct HeldRead<'core> {
-    runtime: &'core Runtime,
-    in_flight: Option<(Call, Permit)>,
-}
-
-impl Drop for HeldRead<'_> {
-    fn drop(&mut self) {
-        if let Some((call, permit)) = self.in_flight.take() {
-            self.runtime.spawn(async move { drop((call.await, permit)) });
-        }
-    }
-}
-
 impl DriveTurn<'_> {
-    /// Awaits the answer to the call of this turn.
-    pub async fn run(mut self, request: &Request, call: Call) -> Result<Answer, CallError> {
-        let result = match self.permit.take_if(|_| !matches!(request, Request::Stage(_))) {
-            None => call.await,
-            Some(permit) => {
-                let mut read = HeldRead {
-                    runtime: &self.queues.runtime,
-                    in_flight: None,
-                };
-                let (call, _) = read.in_flight.insert((call, permit));
-                let result = call.await;
-                read.in_flight = None;
-                result
-            }
-        };
-        if result.is_ok() {
-            self.end();
-        }
-        result
-    }
-
     /// The call was answered.
     pub fn end(self) {
         let now = self.queues.runtime.now();

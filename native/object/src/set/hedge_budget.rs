@@ -1,30 +1,31 @@
-//! Limits a core's early hedges to a share of its clients' requests. On a saturated node every answer is late, and hedges only add load.
+//! Limits the blocks that a core's early hedges read to a share of all that it reads. Pure.
 
 use std::cell::Cell;
 use std::time::Duration;
 
-/// After this time, a few late slots are replaced whatever the budget is.
+/// The longest time for which a slot is awaited if its peers answer at once.
 pub(crate) const MAX_HEDGE_DELAY: Duration = Duration::from_millis(200);
-const REQUESTS_PER_HEDGE: u64 = 25;
-/// The hedges that can be saved up.
-const BURST: u64 = 16;
+const BLOCKS_PER_HEDGED_BLOCK: u64 = 25;
+/// The blocks that can be saved up. A call for a head counts as one.
+const BURST_BLOCKS: u64 = 64;
+const MAX_DEBT: u64 = BURST_BLOCKS * BLOCKS_PER_HEDGED_BLOCK;
 
 #[derive(Default)]
 pub(crate) struct HedgeBudget {
-    /// The requests that must come until it is full again.
+    /// The blocks that must be read until it is full again.
     debt: Cell<u64>,
-    /// The core's totals when it was last asked.
-    requests: Cell<u64>,
-    hedges: Cell<u64>,
 }
 
 impl HedgeBudget {
-    /// By the core's totals. Hedges follow the call that allows them, so they are charged before the requests since are credited.
-    pub fn allows_hedge(&self, requests: u64, hedges: u64) -> bool {
-        let (most, spent) = (BURST * REQUESTS_PER_HEDGE, hedges - self.hedges.replace(hedges));
-        let debt = most.min(self.debt.get() + spent * REQUESTS_PER_HEDGE);
-        self.debt.set(debt.saturating_sub(requests - self.requests.replace(requests)));
-        self.debt.get() + REQUESTS_PER_HEDGE <= most
+    pub fn earn(&self, blocks: u64) {
+        self.debt.update(|debt| debt.saturating_sub(blocks));
+    }
+    pub fn affords(&self, blocks: u64) -> bool {
+        self.debt.get() + blocks * BLOCKS_PER_HEDGED_BLOCK <= MAX_DEBT
+    }
+    /// Also for a hedge that it cannot afford.
+    pub fn charge(&self, blocks: u64) {
+        self.debt.update(|debt| MAX_DEBT.min(debt + blocks * BLOCKS_PER_HEDGED_BLOCK));
     }
 }
 
@@ -33,11 +34,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn after_a_burst_one_request_in_25_is_hedged() {
-        let (budget, mut hedges) = (HedgeBudget::default(), 0);
-        for request in 1_000_000..1_010_000 {
-            hedges += u64::from(budget.allows_hedge(request, hedges));
+    fn after_a_burst_hedges_read_one_block_in_25_whatever_their_size() {
+        for cost in [1, 12, 48] {
+            let (budget, mut hedged) = (HedgeBudget::default(), 0);
+            for _ in 0..10_000 {
+                budget.earn(1);
+                if budget.affords(cost) {
+                    budget.charge(cost);
+                    hedged += cost;
+                }
+            }
+            assert!(
+                (BURST_BLOCKS + 400 - cost..=BURST_BLOCKS + 400).contains(&hedged),
+                "{cost}: {hedged}"
+            );
         }
-        assert_eq!(hedges, BURST + 10_000 / 25 - 1);
     }
 }

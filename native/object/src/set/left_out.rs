@@ -2,7 +2,7 @@
 
 use crate::set::coordinator::Coordinator;
 use crate::set::quorum::Quorum;
-use crate::set::slot_mask::{SlotMask, bit, count};
+use crate::set::slot_mask::{SlotMask, bit};
 use openlake_peer::{SetLayout, SlotId};
 
 /// The `slow` ones of `slots`, if the others are a default write quorum. Otherwise none: a write would wait for some of them anyway.
@@ -21,7 +21,8 @@ pub(crate) fn dispensable(coordinator: &Coordinator, set: &SetLayout, slots: Slo
 }
 
 /// Whether a slot's healing waits for the end of its slowness, as that of a dead one waits for its return. Healing would use up what the
-/// slot can do, and clients' writes need that if another slot fails. Slow slots that no write can leave out are healed as usual.
+/// slot can do, and clients' writes need that if another slot fails. Slow slots that writes cannot leave out, as when another one has failed,
+/// are healed at once.
 pub(crate) fn awaits_recovery(coordinator: &Coordinator, slot: SlotId) -> bool {
     if !coordinator.slot_health.slow_members().may_have_any() {
         return false;
@@ -29,6 +30,6 @@ pub(crate) fn awaits_recovery(coordinator: &Coordinator, slot: SlotId) -> bool {
     let layout = coordinator.slots.layout();
     layout.sets.iter().find(|set| set.id == slot.set).is_some_and(|set| {
         let slow = coordinator.slot_health.slow_slots(set, None);
-        slow & bit(slot.slot) != 0 && count(slow) + Quorum::of(set).default_write() <= set.slots.len()
+        dispensable(coordinator, set, SlotMask::MAX, slow) & bit(slot.slot) != 0
     })
 }

@@ -15,7 +15,7 @@ use crate::set::narrow_coding::{allows_narrow, narrow_data};
 use crate::set::quorum::Quorum;
 use crate::set::router::Router;
 use crate::set::silence::Silences;
-use crate::set::slot_call::Caller;
+use crate::set::slot_call::{Caller, QUEUED_DEADLINES};
 use crate::set::slot_mask::{SlotMask, bit};
 use crate::set::target::Target;
 use futures_util::FutureExt;
@@ -193,6 +193,20 @@ impl Operation {
     pub fn slots(&self) -> std::ops::Range<u8> {
         0..self.quorum.slots() as u8
     }
+    pub fn all_slots(&self) -> SlotMask {
+        SlotMask::MAX >> (SlotMask::BITS as usize - self.quorum.slots())
+    }
+    /// Refuses a client's read that would wait for too long in the drives' queues, before it causes any work.
+    pub fn admit_read(&self) -> Result<(), StoreError> {
+        let (load, limit) = (
+            self.coordinator.read_load.borrow(),
+            self.coordinator.deadline * (QUEUED_DEADLINES / 2),
+        );
+        match load.is_overloaded(self.set().id, self.user(), limit) {
+            true => Err(StoreError::Busy),
+            false => Ok(()),
+        }
+    }
     /// The slots that the cluster takes for slow. A cache has no other slot to turn to.
     pub fn slow_slots(&self) -> SlotMask {
         match self.target().properties().has_redundancy {
@@ -288,6 +302,7 @@ impl Operation {
             silences: &self.silences,
             urgency: self.urgency.get(),
             user: self.user(),
+            is_watched: false,
         }
     }
     /// Asks a slot if that can answer at once, without waiting. `None`: use `call`.
@@ -297,9 +312,20 @@ impl Operation {
             false => self.caller().ask_in_memory(slot, request),
         }
     }
-    pub async fn ask(&self, slot: u8, request: &Request) -> Result<Answer, CallError> {
+    pub fn ask(&self, slot: u8, request: &Request) -> impl Future<Output = Result<Answer, CallError>> {
+        self.ask_as(false, slot, request)
+    }
+    /// `is_watched`: its round decides when the call has timed out.
+    pub async fn ask_as(&self, is_watched: bool, slot: u8, request: &Request) -> Result<Answer, CallError> {
         match self.target() {
-            Target::Quorum => self.caller().ask(slot, request).await,
+            Target::Quorum => {
+                Caller {
+                    is_watched,
+                    ..self.caller()
+                }
+                .ask(slot, request)
+                .await
+            }
             Target::CacheSlot(home) => Box::pin(ask_cache_home(self.caller(), home, request)).await,
         }
     }

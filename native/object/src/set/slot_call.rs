@@ -13,9 +13,12 @@ use openlake_drive::mutation::{Mutation, is_on};
 use openlake_drive::{Answer, REQUEST_WORK_BYTES, Request, Route, Shard};
 use openlake_peer::{CallError, Fence, SlotId, Urgency};
 use openlake_qos::User;
+use std::time::Duration;
 
 /// How often a request is sent again because a node knows a newer bucket revision.
 const FENCE_RETRIES: u32 = 4;
+/// For so many deadlines a read may wait in the queue of a drive that is working. By default that is 40 s, less than clients wait.
+pub(crate) const QUEUED_DEADLINES: u32 = 8;
 
 /// Whether a second execution changes nothing. Staging writes the same bytes to the same place.
 fn is_repeatable(request: &Request) -> bool {
@@ -41,6 +44,7 @@ pub(crate) struct Caller<'operation> {
     pub(super) silences: &'operation Silences,
     pub(super) urgency: Urgency,
     pub(super) user: User,
+    pub(super) is_watched: bool,
 }
 
 impl<'operation> Caller<'operation> {
@@ -116,11 +120,29 @@ impl<'operation> Caller<'operation> {
             return None;
         }
         let queues = &self.coordinator.drive_queues;
-        let turn = queues.await_turn(self.user, slot, blocks, self.deadline.remaining()).await?;
+        let turn = queues.await_turn(self.user, slot, blocks, self.time_left()).await?;
         if turn.has_waited {
             self.deadline.note_grant_wait();
         }
         Some(turn)
+    }
+
+    /// The deadline of a watched call moves while the call is in flight.
+    fn time_left(&self) -> Duration {
+        let left = self.deadline.remaining();
+        match self.is_watched && !left.is_zero() {
+            true => left + self.coordinator.deadline * QUEUED_DEADLINES,
+            false => left,
+        }
+    }
+
+    /// A round has given up on a call. That speaks against the slot only if its drive was not working on a queue.
+    pub fn note_read_timeout(&self, slot: u8, waited: Duration, is_idle: bool) {
+        if is_idle && self.target().properties().shows_health {
+            self.coordinator.slot_health.mark_down(self.slot_id(slot));
+        }
+        self.count_degraded(|reads| reads.failed += 1);
+        self.silences.note(slot, Silence::Other(describe(&CallError::Timeout, waited)));
     }
 
     async fn call_once(&self, slot: u8, fence: Option<Fence>, route: Route, request: &Request) -> Result<Answer, CallError> {
@@ -129,7 +151,10 @@ impl<'operation> Caller<'operation> {
             Some(blocks) => self.await_turn(id, blocks).await,
             None => None,
         };
-        let limit = self.target().timeout(request, coordinator.deadline, self.deadline.remaining());
+        let limit = match self.is_watched {
+            true => self.time_left(),
+            false => self.target().timeout(request, coordinator.deadline, self.time_left()),
+        };
         if limit.is_zero() {
             self.note_failure(slot, request, Silence::Other("the operation timed out".to_owned()));
             return Err(CallError::Timeout);
@@ -137,10 +162,8 @@ impl<'operation> Caller<'operation> {
         self.count_call(request);
         let timed = self.time_call(slot, request);
         let call = coordinator.slots.call(id, fence, route, request.clone(), limit);
-        let result = match turn {
-            Some(turn) => turn.run(request, call).await,
-            None => call.await,
-        };
+        let result = call.await;
+        turn.filter(|_| result.is_ok()).into_iter().for_each(DriveTurn::end);
         timed.into_iter().for_each(|timed| timed.end(&result));
         coordinator.work.add(result.as_ref().map_or(0, Answer::block_bytes) as u64);
         // Earlier responses may be from a replaced machine, and must not complete a quorum (protocol.md, "Replaced machines").

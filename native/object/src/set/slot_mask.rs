@@ -12,3 +12,7 @@ pub fn bit(slot: u8) -> SlotMask {
 pub fn count(mask: SlotMask) -> usize {
     mask.count_ones() as usize
 }
+
+pub fn mask_of(slots: impl IntoIterator<Item = u8>) -> SlotMask {
+    slots.into_iter().fold(0, |mask, slot| mask | bit(slot))
+}

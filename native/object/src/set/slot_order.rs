@@ -5,7 +5,7 @@ use crate::set::slot_mask::{SlotMask, bit};
 use openlake_peer::SlotPlace;
 use smallvec::SmallVec;
 
-type SlotOrder = SmallVec<u8, 16>;
+pub(crate) type SlotOrder = SmallVec<u8, 16>;
 
 /// All slots, in the order to ask them for heads or pages, which any slot has: each is first in turn.
 pub(crate) fn quorum_order(operation: &Operation) -> SlotOrder {

@@ -48,6 +48,7 @@ pub(crate) async fn get(
     let mut restarts = Restarts::default();
     while restarts.begin_attempt(coordinator) {
         let operation = operation_on(coordinator, key.clone(), bucket.terms(), Intent::Read).await?;
+        operation.admit_read()?;
         let (need, brought) = first_need(&operation, range, purpose, !restarts.is_first_attempt()).as_memory_allows(&operation);
         let found = find(&operation, version, need).await;
         note_found(&operation, range, found.as_ref().ok().map(|(_, located)| &located.head));

@@ -5,7 +5,7 @@
 //!  2  version  u8   1 in the handshake of all versions, then the one agreed there
 //!  3  kind     u8   1 request, 2 answer, 3 notice (a request without an answer), 4 node request, 5 node answer,
 //!                   6 credit, 7 queued, 8 grant, 9 region, 11 delivered, 12 lease request, 13 lease,
-//!                   14 placement, 16 hello, 17 welcome, 18 confirm, 19 ready, 20 refused
+//!                   14 placement, 15 cancel (from version 8), 16 hello, 17 welcome, 18 confirm, 19 ready, 20 refused
 //!  4  flags    u32  1: the bulk is blocks, which carry checksums of their own; the frame's leaves them out
 //!                   2: the bulk is in the region that was exposed for it
 //!                   4: the bulk follows, but the exposed region may still be written to
@@ -22,6 +22,8 @@ use std::fmt;
 
 /// The version in handshake frames. It never changes, because nodes of different versions negotiate through these frames.
 pub const HANDSHAKE_VERSION: u8 = 1;
+/// The first version in which a caller tells that it no longer waits for a read.
+pub const CANCEL_VERSION: u8 = 8;
 /// Bytes of a header.
 pub const HEADER_BYTES: usize = 32;
 /// Bytes of head at most: a scan's page of 1000 rows with ordinary metadata stays far below.
@@ -64,6 +66,7 @@ pub enum FrameKind {
     LeaseRequest = 12,
     Lease = 13,
     Placement = 14,
+    Cancel = 15,
     Hello = 16,
     Welcome = 17,
     Confirm = 18,
@@ -74,8 +77,8 @@ pub enum FrameKind {
 impl FrameKind {
     fn from_byte(byte: u8) -> Option<FrameKind> {
         use FrameKind::{
-            Answer, Confirm, Credit, Delivered, Grant, Hello, Lease, LeaseRequest, NodeAnswer, NodeRequest, Notice, Placement, Queued,
-            Ready, Refused, Region, Request, Welcome,
+            Answer, Cancel, Confirm, Credit, Delivered, Grant, Hello, Lease, LeaseRequest, NodeAnswer, NodeRequest, Notice, Placement,
+            Queued, Ready, Refused, Region, Request, Welcome,
         };
         [
             Request,
@@ -91,6 +94,7 @@ impl FrameKind {
             LeaseRequest,
             Lease,
             Placement,
+            Cancel,
             Hello,
             Welcome,
             Confirm,

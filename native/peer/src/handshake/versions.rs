@@ -17,7 +17,7 @@ pub struct Versions {
 
 impl Versions {
     /// The versions that this build supports.
-    pub const SPOKEN: Versions = Versions { oldest: 7, newest: 7 };
+    pub const SPOKEN: Versions = Versions { oldest: 7, newest: 8 };
 
     /// The newest version that both nodes support, if any.
     pub fn agree(self, other: Versions) -> Option<u8> {

@@ -3,12 +3,13 @@
 use super::{Mesh, Newest};
 use crate::codec::RequestEnvelope;
 use crate::codec::frame::FrameKind;
+use crate::link::cancel::OnDrop;
 use crate::link::pending::AnyAnswer;
 use crate::link::{Asking, PeerConnection};
 use crate::local::{self, Reply};
 use crate::{CallError, Fence, MAX_SKEW_MS, NodeAnswer, NodeRequest, SlotId};
 use futures_channel::oneshot;
-use openlake_drive::{Answer, Ballot, Request, Route};
+use openlake_drive::{Answer, Ballot, ReadCall, Request, Route};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -35,10 +36,15 @@ impl Mesh {
         let node = self.node_of(slot)?;
         let envelope = self.envelope(slot, fence, route, deadline);
         if node == self.shared.node {
-            return match self.start_here(&envelope, request) {
+            let call = (request.blocks_to_read() > 0).then(|| self.new_read_call(deadline));
+            let canceling = call.as_ref().map(|call| call.id);
+            let canceling = OnDrop(canceling.map(|id| move || self.shared.cancellations.cancel(id)));
+            let result = match self.start_here(&envelope, request, call) {
                 Ok(receiver) => self.await_here(slot, receiver, deadline).await,
                 Err(answer) => Ok(*answer),
             };
+            canceling.disarm();
+            return result;
         }
         let timed = matches!(
             request,
@@ -121,7 +127,7 @@ impl Mesh {
         {
             let shared = self.shared.clone();
             self.shared.runtime.spawn(async move {
-                local::start(&shared.runtime, &drive, shared.address(slot), &envelope, request, |_| ());
+                local::start(&shared.runtime, &drive, shared.address(slot), &envelope, (request, None), |_| ());
             });
         }
     }
@@ -177,8 +183,23 @@ impl Mesh {
         link.map_or(LOCAL_HEDGE, |link| link.hedge_after())
     }
 
+    fn new_read_call(&self, deadline: Duration) -> ReadCall {
+        let shared = &self.shared;
+        shared.local_reads.update(|count| count + 1);
+        ReadCall {
+            cancellations: shared.cancellations.clone(),
+            id: shared.local_reads.get(),
+            deadline: shared.runtime.now().after(deadline),
+        }
+    }
+
     /// Passes a request to a drive of this node. The error is the node's rejection.
-    fn start_here(&self, envelope: &RequestEnvelope, request: Request) -> Result<oneshot::Receiver<Reply>, Box<Answer>> {
+    fn start_here(
+        &self,
+        envelope: &RequestEnvelope,
+        request: Request,
+        call: Option<ReadCall>,
+    ) -> Result<oneshot::Receiver<Reply>, Box<Answer>> {
         let shared = &self.shared;
         let (drive, passage) = shared.admit(envelope, &request)?;
         let (sender, receiver) = oneshot::channel();
@@ -187,7 +208,14 @@ impl Mesh {
             // The caller may have stopped waiting.
             let _ = sender.send(reply);
         };
-        local::start(&shared.runtime, &drive, shared.address(envelope.slot), envelope, request, done);
+        local::start(
+            &shared.runtime,
+            &drive,
+            shared.address(envelope.slot),
+            envelope,
+            (request, call),
+            done,
+        );
         Ok(receiver)
     }
 

@@ -12,11 +12,13 @@ use crate::rdma::exposed_regions::ExposedRegions;
 use crate::transport::outgoing::Outgoing;
 use crate::transport::stream::Stream;
 use futures_channel::oneshot;
+use openlake_drive::Cancellations;
 use openlake_fabric::RemoteRegion;
 use openlake_io::{Instant, Notify};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
+use std::sync::Arc;
 
 pub struct Session {
     pub peer: Peer,
@@ -28,6 +30,7 @@ pub struct Session {
     pub offered: RefCell<BTreeMap<u64, Offered>>,
     /// The direct deliveries that were not canceled, by request id. One that waits for its blocks or for a lease has a sender.
     pub deliveries: RefCell<BTreeMap<u64, Option<oneshot::Sender<LeaseGrant>>>>,
+    pub cancellations: Arc<Cancellations>,
     /// The local regions that are exposed for the bulk of requests.
     pub exposed: Rc<ExposedRegions>,
     pub shared: Rc<CoreState>,

@@ -1,7 +1,9 @@
 //! Makes members slow, and shows which ones the cluster takes for slow.
 
 use crate::cluster::Cluster;
+use crate::node::drive_path;
 use crate::slowness::slowness;
+use openlake_io::SimSlowness;
 use openlake_object::{SlowCause, SlowMember};
 use std::time::Duration;
 
@@ -16,6 +18,14 @@ impl Cluster {
         let kind = cause.zip(self.slots_of(node).first().copied());
         self.world
             .set_slowness(self.host(node), kind.map(|(cause, slot)| slowness(cause, slot)));
+    }
+    /// Limits the rate of every drive.
+    pub fn throttle_drives(&mut self, bytes_per_second: u64) {
+        for node in 0..self.nodes() {
+            let paths = self.slots_of(node).into_iter().map(drive_path).collect();
+            let throttled = SimSlowness::Drives { paths, bytes_per_second };
+            self.world.set_slowness(self.host(node), Some(throttled));
+        }
     }
     /// What each serving node lists.
     pub fn slow_members(&self) -> Vec<Vec<SlowMember>> {

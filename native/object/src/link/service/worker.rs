@@ -74,7 +74,9 @@ impl Worker {
         let mut waiters = vec![done];
         while !waiters.is_empty() {
             let outcome = self.carry_out(&job).await.unwrap_or_else(|failure| Outcome::Failed { failure });
-            let joined = flight.as_ref().and_then(|flight| self.flights.borrow_mut().get_mut(flight).map(take));
+            let joined = flight
+                .as_ref()
+                .and_then(|flight| self.flights.borrow_mut().get_mut(flight).map(take));
             let mut joined = joined.unwrap_or_default();
             // The remote may have answered a revalidation before these arrived, so they share the next one.
             if !matches!(job.task, Task::Revalidate { .. }) {
