@@ -104,7 +104,7 @@ pub use protocol::{
     ScanRow, ScanRows, SetView, Shard, ShardBytes, ShardName, Shows, Slice, SliceBytes, SlotOwner, Space, StagePart, Step, Want, Watermark,
     WitnessReport, WriteId, behind_prefix, common_prefix_bytes, may_be_delete_marker,
 };
-pub use protocol::{Cancellations, ReadCall};
+pub use protocol::{BlockSlices, Cancellations, HeldSlices, ReadCall, ShardSlices};
 pub use repair::change_log::{Change, ChangePage, LogPosition};
 pub use repair::dirty_keys::{DirtyKeys, DirtySet};
 pub use repair::gaps::HealProgress;

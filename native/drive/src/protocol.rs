@@ -2,6 +2,7 @@
 
 mod answer;
 pub mod ballot;
+mod block_slices;
 pub mod cache;
 mod call;
 pub(crate) mod chunk;
@@ -24,8 +25,9 @@ pub mod state_codec;
 pub mod usage;
 mod watermark;
 
-pub use answer::{Answer, Covers, ShardBytes};
+pub use answer::{Answer, Covers, HeldSlices, ShardBytes};
 pub use ballot::{Ballot, WriteId};
+pub use block_slices::{BlockSlices, ShardSlices};
 pub use cache::{CacheRoute, CacheUsage, MAX_LOOKUPS};
 pub use call::{Cancellations, ReadCall};
 pub use chunk::{Block, Chunk};

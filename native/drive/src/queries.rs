@@ -7,7 +7,7 @@ pub mod page;
 pub mod part_reads;
 pub mod read;
 pub mod scan;
-mod slice;
+pub mod slice;
 pub mod spaces;
 pub mod usage;
 

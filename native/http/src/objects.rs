@@ -94,6 +94,15 @@ pub trait Objects: Clone + 'static {
     fn get_small(&self, _bucket: BucketView, _keys: &[Bytes]) -> impl Future<Output = Vec<Option<SmallObject<Self::Reader>>>> {
         async { Vec::new() }
     }
+    /// The same for ranges of one key.
+    fn get_ranges(
+        &self,
+        _bucket: BucketView,
+        _key: &Bytes,
+        _ranges: &[Range],
+    ) -> impl Future<Output = Vec<Option<SmallObject<Self::Reader>>>> {
+        async { Vec::new() }
+    }
     /// Reserves memory for a body that is buffered completely. `None` if there is no accounting.
     fn hold_memory(&self, _bytes: u64) -> impl Future<Output = Result<Option<HeldMemory>, StoreError>> {
         async { Ok(None) }
@@ -262,6 +271,9 @@ impl Objects for LinkedStore {
         has_if_match: bool,
     ) -> Result<(ObjectInfo, u64, u64, ObjectBody), StoreError> {
         LinkedStore::get_with(self, purpose, bucket, (key, version), range, has_if_match).await
+    }
+    async fn get_ranges(&self, bucket: BucketView, key: &Bytes, ranges: &[Range]) -> Vec<Option<SmallObject>> {
+        LinkedStore::get_ranges(self, bucket, key, ranges).await
     }
     async fn encryption_of_new(
         &self,

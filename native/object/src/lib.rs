@@ -123,6 +123,7 @@ pub use store::encryption::opens as opens_object;
 pub use store::get::PartQuery;
 pub use store::granted_shard::{GrantedShard, ShardRefusal, ShardRequest};
 pub use store::object_body::ObjectBody;
+pub use store::ranges::{MAX_BATCHED_RANGE_BYTES, MAX_RANGE_BATCH_BYTES};
 pub use store::read_request::{Purpose, Range, clip};
 pub use store::remains::RemainsKind;
 pub use store::small_objects::{SMALL_OBJECTS_AT_ONCE, SmallObject};

@@ -10,6 +10,7 @@ pub(crate) mod many;
 pub(crate) mod moved_version;
 pub(crate) mod payload_reader;
 pub(crate) mod plan;
+pub(crate) mod range_batch;
 pub(crate) mod rdma;
 pub(crate) mod reconstruct;
 pub(crate) mod resolve;

@@ -14,6 +14,7 @@ mod multipart;
 pub(crate) mod object_body;
 mod object_lock;
 mod object_parts;
+pub(crate) mod ranges;
 pub(crate) mod read_request;
 mod reads;
 pub(crate) mod remains;

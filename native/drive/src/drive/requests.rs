@@ -4,10 +4,11 @@ use crate::drive::Drive;
 use crate::drive::handoff::OWN_ROUTE;
 use crate::handoff::gate::{PageRequest, omitting};
 use crate::protocol::{
-    Answer, ClientRequest, Covers, ExpectedShard, Key, MAX_READ_NAMES, ReadCall, Request, Route, ScanRows, ShardName, Space, Verifier,
-    Want, WriteId,
+    Answer, ClientRequest, Covers, ExpectedShard, Key, MAX_READ_NAMES, ReadCall, Request, Route, ScanRows, ShardName, ShardSlices, Space,
+    Verifier, Want, WriteId,
 };
 use crate::queries::copy::HeldBlocks;
+use crate::queries::slice::SLICED_BLOCKS_AT_ONCE;
 use crate::repair::change_log::{CHANGE_LOG, ChangePage, LogPosition};
 use crate::shards::read_queue::ReadTurn;
 use bytes::Bytes;
@@ -135,6 +136,20 @@ impl Drive {
         });
         Answer::States(join_all(reads).await)
     }
+    /// Each key passes the gate before and after its read too.
+    async fn read_slices(&self, route: Route, shards: &[ShardSlices]) -> Answer {
+        let parts = self.parts();
+        parts.health.counters.requests.add(shards.len() as u64);
+        shards
+            .iter()
+            .for_each(|shard| parts.queries.part_reads.note(&shard.key, &parts.runtime));
+        let is_readable = |shard: &ShardSlices| parts.handoff.why_unreadable(route, &shard.key).is_none();
+        if !shards.iter().all(is_readable) {
+            return Answer::Slices(vec![None; shards.len()]);
+        }
+        let found = parts.queries.read_slices(shards).await.into_iter().zip(shards);
+        Answer::Slices(found.map(|(found, shard)| found.filter(|_| is_readable(shard))).collect())
+    }
     /// `None`: the drive has stopped working, so the read will be refused like any other. The error is the answer to a call that has ended.
     async fn await_read_turn(&self, blocks: u64, call: Option<&ReadCall>) -> Result<Option<ReadTurn>, Answer> {
         let parts = self.parts();
@@ -152,7 +167,7 @@ impl Drive {
         let drive = self.clone();
         Box::pin(async move {
             // A cache takes a late answer for a miss, so its reads do not queue.
-            let _turn = match request.blocks_to_read() {
+            let _turn = match request.blocks_to_read().min(SLICED_BLOCKS_AT_ONCE as u64) {
                 blocks if blocks == 0 || route.cache.is_some() => None,
                 blocks if let Some(turn) = drive.parts().read_queue.try_begin(blocks) => Some(turn),
                 blocks => match Box::pin(drive.await_read_turn(blocks, call.as_ref())).await {
@@ -267,6 +282,7 @@ impl Drive {
                     Box::pin(queries.heal_scan((bucket, space), from, limit, barrier, omitting(&moved))).await
                 }
                 Request::ReadMany { bucket, names } => Box::pin(drive.read_many(route, bucket, names)).await,
+                Request::Slices { shards } => Box::pin(drive.read_slices(route, &shards)).await,
                 Request::InlineShards { names } => Box::pin(queries.inline_shards(names)).await,
                 Request::Digest { bucket, space, from, to } => {
                     let moved = handoff.moved_names((bucket, space));

@@ -1,6 +1,7 @@
 //! The answers of a drive: protocol.md, "Messages", as values. `peer` puts them on the wire.
 
 use crate::protocol::ballot::{Ballot, WriteId};
+use crate::protocol::block_slices::BlockSlices;
 use crate::protocol::cache::CacheUsage;
 use crate::protocol::chunk::Block;
 use crate::protocol::handoff::{Cursors, HandoffStatus};
@@ -22,6 +23,9 @@ pub struct ShardBytes {
     /// `None`: the drive found the block damaged.
     pub blocks: Vec<Option<Block>>,
 }
+
+/// A key's state, and the slices of each block that was named. `None`: that block is damaged.
+pub type HeldSlices = (KeyState, Vec<Option<BlockSlices>>);
 
 /// How far a scan's rows are exhaustive.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -46,6 +50,8 @@ pub enum Answer {
     },
     /// What `State` has, in the order of the names. `None`: the key needs a `Read` of its own.
     States(Vec<Option<(KeyState, Option<ShardBytes>)>>),
+    /// In the order of the request. `None`: the key needs a `Read` of its own.
+    Slices(Vec<Option<HeldSlices>>),
     Blocks(ShardBytes),
     /// In the order of the request. `None`: the shard is not held, not inline, or damaged.
     InlineShards(Vec<Option<Block>>),
@@ -153,6 +159,13 @@ impl Answer {
             _ => 0,
         }
     }
+    /// Whether it can have the bytes of objects, unlike an answer with only heads.
+    pub fn has_bulk(&self) -> bool {
+        matches!(
+            self,
+            Answer::Blocks(_) | Answer::States(_) | Answer::Slice { .. } | Answer::Slices(_) | Answer::State { shard: Some(_), .. }
+        )
+    }
     /// Whether it proves nothing: the drive did not do what it was asked, and did not refuse it either.
     pub fn is_no_answer(&self) -> bool {
         match self {
@@ -170,6 +183,7 @@ impl Answer {
             Answer::State { .. }
             | Answer::Slice { .. }
             | Answer::States(_)
+            | Answer::Slices(_)
             | Answer::Blocks(_)
             | Answer::InlineShards(_)
             | Answer::Staged { .. }

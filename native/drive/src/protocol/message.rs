@@ -1,6 +1,7 @@
 //! Requests to a drive: protocol.md, "Messages", as values. `peer` puts them on the wire.
 
 use crate::protocol::ballot::{Ballot, WriteId};
+use crate::protocol::block_slices::ShardSlices;
 use crate::protocol::chunk::Chunk;
 use crate::protocol::handoff::HandoffState;
 use crate::protocol::intake::ExpectedShard;
@@ -161,6 +162,10 @@ pub enum Request {
         bucket: u64,
         names: Vec<Bytes>,
     },
+    /// The slices of a batch of ranges.
+    Slices {
+        shards: Vec<ShardSlices>,
+    },
     /// A digest over (key, newest committed ballot) of the names `from..=to` of one space; no `to`: to its end.
     Digest {
         bucket: u64,
@@ -212,6 +217,7 @@ impl Request {
             },
             Request::Blocks { count, .. } => u64::from(*count),
             Request::ReadMany { names, .. } => names.len().div_ceil(RECORDS_PER_BLOCK) as u64,
+            Request::Slices { shards } => shards.iter().flat_map(ShardSlices::by_block).count() as u64,
             _ => 0,
         }
     }

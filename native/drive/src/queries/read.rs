@@ -92,7 +92,7 @@ impl Queries {
         Some((state, Some(shard)))
     }
     /// A key's state according to memory.
-    fn look_up(&self, key: &Key) -> Option<(KeyState, Option<Rc<Entry>>)> {
+    pub(super) fn look_up(&self, key: &Key) -> Option<(KeyState, Option<Rc<Entry>>)> {
         let acceptor = self.acceptor.state();
         let index = self.index.borrow();
         // A row that is only a trace holds no promises: those are kept outside the rows.

@@ -11,6 +11,7 @@
 mod cache_lookup;
 mod entry;
 pub(crate) mod get_objects;
+mod group;
 pub(crate) mod head_objects;
 mod response;
 mod window;

@@ -114,10 +114,7 @@ impl Requests {
             granting.last.set(operation.coordinator.runtime.now());
             operation.deadline.note_grant_wait();
             let result = operation.ask_as(is_watched, slot, &request).await;
-            if matches!(
-                &result,
-                Ok(Answer::Blocks(_) | Answer::States(_) | Answer::Slice { .. } | Answer::State { shard: Some(_), .. })
-            ) {
+            if result.as_ref().is_ok_and(Answer::has_bulk) {
                 grant.arrived();
             }
             (slot, result)

@@ -142,7 +142,7 @@ impl<'round> SliceReading<'round> {
 }
 
 /// Records of one write id share their bytes on a drive, so they must agree on which of those are lost.
-fn head_of(state: &KeyState, write_id: WriteId) -> Option<Head> {
+pub(super) fn head_of(state: &KeyState, write_id: WriteId) -> Option<Head> {
     let mut records = state.records.iter().filter(|record| record.write_id == write_id);
     let newest = records.next()?;
     records

@@ -19,7 +19,7 @@ const POLICY: GatePolicy = GatePolicy {
 pub(super) fn blocks_of(request: &Request) -> Option<u64> {
     let blocks = match request {
         Request::Read { .. } => 1,
-        Request::Blocks { .. } | Request::ReadMany { .. } => request.blocks_to_read(),
+        Request::Blocks { .. } | Request::ReadMany { .. } | Request::Slices { .. } => request.blocks_to_read(),
         Request::Stage(part) => part.chunk.len() as u64 >> BLOCK_SHIFT,
         _ => return None,
     };

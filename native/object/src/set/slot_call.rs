@@ -26,6 +26,7 @@ fn is_repeatable(request: &Request) -> bool {
         request,
         Request::Read { .. }
             | Request::ReadMany { .. }
+            | Request::Slices { .. }
             | Request::Blocks { .. }
             | Request::List { .. }
             | Request::Scan { .. }

@@ -16,7 +16,11 @@ impl SlotCalls {
     pub(super) fn add(&mut self, request: &Request, urgency: Urgency) {
         let count = match request {
             _ if urgency == Urgency::Healing => &mut self.others,
-            Request::Read { .. } | Request::ReadMany { .. } | Request::Blocks { .. } | Request::CacheLookup { .. } => &mut self.reads,
+            Request::Read { .. }
+            | Request::ReadMany { .. }
+            | Request::Slices { .. }
+            | Request::Blocks { .. }
+            | Request::CacheLookup { .. } => &mut self.reads,
             Request::Prepare { .. }
             | Request::Accept { .. }
             | Request::Stage(_)

@@ -25,7 +25,7 @@ impl<'core> TimedCall<'core> {
     pub fn begin(coordinator: &'core Coordinator, (slot, slots): (SlotId, usize), request: &Request) -> Option<TimedCall<'core>> {
         let kind = match request {
             Request::Read { .. } => CallKind::SmallRead,
-            Request::Blocks { .. } | Request::ReadMany { .. } => CallKind::BulkRead,
+            Request::Blocks { .. } | Request::ReadMany { .. } | Request::Slices { .. } => CallKind::BulkRead,
             Request::Accept { record, .. } if matches!(record.shard, Shard::Inline(_) | Shard::None) => CallKind::SmallWrite,
             Request::Stage(_) => CallKind::BulkWrite,
             _ => return None,

@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 /// The number of keys that [`Store::get_small`] should get at once, so that those of one set share requests even if there are dozens of sets.
 pub const SMALL_OBJECTS_AT_ONCE: usize = 4 * MAX_READ_NAMES;
 
-/// The newest version of an object with all of its bytes.
+/// The newest version of an object with all of its bytes, or those of a range.
 pub struct SmallObject<Reader = ObjectBody> {
     pub info: ObjectInfo,
     pub pieces: Vec<Bytes>,

@@ -213,6 +213,7 @@ impl Acceptor {
             | Request::HealScan { .. }
             | Request::InlineShards { .. }
             | Request::ReadMany { .. }
+            | Request::Slices { .. }
             | Request::OpenIntake(_)
             | Request::CloseIntake { .. }
             | Request::Digest { .. }

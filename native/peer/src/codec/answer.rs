@@ -35,6 +35,7 @@
 //! 32 slice         state, write id 16, block u32, offset u32, the stored checksum of the block u64,
 //!                  those of its bytes before and after the slice 2 u64, bytes bulk
 //! 33 load          work u64, time of a probe u64 in microseconds
+//! 34 slices        list option (state, list option (the stored checksum of the block u64, list of those of its gaps u64, bytes bulk))
 //! 40 declined
 //! ```
 
@@ -231,6 +232,10 @@ impl Wire for Answer {
                 writer.u64(*generation);
                 buckets.encode(writer);
             }
+            Answer::Slices(shards) => {
+                writer.u8(34);
+                shards.encode(writer);
+            }
             Answer::States(states) => {
                 writer.u8(30);
                 states.encode(writer);
@@ -315,6 +320,7 @@ impl Wire for Answer {
                 buckets: Wire::decode(cursor)?,
             },
             29 => Answer::Supplied(Box::new(Wire::decode(cursor)?)),
+            34 => Answer::Slices(Wire::decode(cursor)?),
             30 => Answer::States(Wire::decode(cursor)?),
             32 => Answer::Slice {
                 state: Wire::decode(cursor)?,

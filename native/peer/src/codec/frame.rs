@@ -24,6 +24,8 @@ use std::fmt;
 pub const HANDSHAKE_VERSION: u8 = 1;
 /// The first version in which a caller tells that it no longer waits for a read.
 pub const CANCEL_VERSION: u8 = 8;
+/// The first version with the request for the slices of a batch.
+pub const SLICES_VERSION: u8 = 8;
 /// Bytes of a header.
 pub const HEADER_BYTES: usize = 32;
 /// Bytes of head at most: a scan's page of 1000 rows with ordinary metadata stays far below.

@@ -31,6 +31,7 @@
 //! 28 read many     bucket u64, names list bytes
 //! 29 probe         as stage
 //! 30 load
+//! 31 slices        list (key, write id 16, list (block u32, offset u32, length u32)); from version 8
 //! 55 list versions as list
 //! 56 list pending  as list, link u64
 //! ```
@@ -203,6 +204,10 @@ impl Wire for Request {
                 encode_part(writer, part);
             }
             Request::Load => writer.u8(30),
+            Request::Slices { shards } => {
+                writer.u8(31);
+                shards.encode(writer);
+            }
             Request::CacheLookup { bucket, names } => cache::encode_names(writer, 24, *bucket, names),
             Request::ReadMany { bucket, names } => cache::encode_names(writer, 28, *bucket, names),
             Request::CacheUsage { buckets } => cache::encode_usage(writer, buckets),
@@ -223,6 +228,9 @@ impl Wire for Request {
             21 => Request::Stage(decode_part(cursor)?),
             29 => Request::Probe(decode_part(cursor)?),
             30 => Request::Load,
+            31 => Request::Slices {
+                shards: Wire::decode(cursor)?,
+            },
             4 => Request::Unstage {
                 write_id: Wire::decode(cursor)?,
             },

@@ -1,9 +1,10 @@
 //! The wire format of what a read wants, and of a slice of a block.
 
 use super::{Cursor, DecodeError, Wire, Writer};
-use openlake_drive::{Slice, SliceBytes, Want};
+use openlake_drive::{BlockSlices, ShardSlices, Slice, SliceBytes, Want};
 
 wire_struct!(Slice { block, offset, length }, min_bytes = 12);
+wire_struct!(ShardSlices { key, write_id, slices }, min_bytes = 20);
 
 impl Wire for Want {
     const MIN_BYTES: usize = 1;
@@ -65,6 +66,22 @@ impl Wire for SliceBytes {
             checksum: cursor.u64()?,
             checksum_before: cursor.u64()?,
             checksum_after: cursor.u64()?,
+            bytes: cursor.bulk()?,
+        })
+    }
+}
+
+impl Wire for BlockSlices {
+    const MIN_BYTES: usize = 16;
+    fn encode(&self, writer: &mut Writer<'_>) {
+        writer.u64(self.checksum);
+        self.gap_checksums.encode(writer);
+        writer.bulk(&self.bytes);
+    }
+    fn decode(cursor: &mut Cursor<'_>) -> Result<BlockSlices, DecodeError> {
+        Ok(BlockSlices {
+            checksum: cursor.u64()?,
+            gap_checksums: Wire::decode(cursor)?,
             bytes: cursor.bulk()?,
         })
     }

@@ -87,6 +87,11 @@ pub fn answer_bytes(request: &Request) -> usize {
             // A small object comes whole.
             (slice.length as usize).max(SMALL_PAYLOAD_BYTES as usize).min(LARGEST_BLOCK_BYTES)
         }
+        Request::Slices { shards } => shards
+            .iter()
+            .flat_map(|shard| &shard.slices)
+            .map(|slice| slice.length as usize)
+            .sum(),
         Request::Probe(part) => part.chunk.len(),
         Request::ReadMany { names, .. } => (names.len() * SMALL_PAYLOAD_BYTES as usize).min(MAX_BULK_BYTES),
         _ => 0,

@@ -2,7 +2,7 @@
 
 use super::{Mesh, Newest};
 use crate::codec::RequestEnvelope;
-use crate::codec::frame::FrameKind;
+use crate::codec::frame::{FrameKind, SLICES_VERSION};
 use crate::link::cancel::OnDrop;
 use crate::link::pending::AnyAnswer;
 use crate::link::{Asking, PeerConnection};
@@ -51,6 +51,11 @@ impl Mesh {
             Request::Read { .. } | Request::ReadMany { .. } | Request::Blocks { .. } | Request::Scan { .. } | Request::List { .. }
         );
         let link = self.link(node)?;
+        if let Request::Slices { shards } = &request
+            && link.version() < SLICES_VERSION
+        {
+            return Ok(Answer::Slices(vec![None; shards.len()]));
+        }
         match link.ask_slot(slot, &(envelope, request), timed, deadline).await? {
             AnyAnswer::Slot(answer, generation) => self.of_newest(slot, generation, answer),
             _ => Err(CallError::Unreachable(format!("node {node} sent a response of the wrong type"))),

@@ -44,10 +44,7 @@ impl Session {
         message: &(AnswerEnvelope, Answer),
         region: RemoteRegion,
     ) -> bool {
-        if !matches!(
-            message.1,
-            Answer::Blocks(_) | Answer::States(_) | Answer::Slice { .. } | Answer::State { shard: Some(_), .. }
-        ) {
+        if !message.1.has_bulk() {
             return false;
         }
         let Some(memory) = shared.remote_memory.clone() else {

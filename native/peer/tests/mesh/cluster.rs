@@ -88,6 +88,7 @@ impl SlotServer for Slot {
                 | Request::NextSpace { .. }
                 | Request::InlineShards { .. }
                 | Request::ReadMany { .. }
+                | Request::Slices { .. }
                 | Request::Digest { .. }
                 | Request::Usage { .. }
                 | Request::CacheUsage { .. }

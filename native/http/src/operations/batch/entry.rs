@@ -14,7 +14,7 @@ use crate::state::ServerState;
 use crate::transport::input::Input;
 use crate::transport::stream::Client;
 use bytes::Bytes;
-use openlake_object::{BucketView, CustomerKey, HeldMemory, ObjectInfo, Purpose, Range, SmallObject};
+use openlake_object::{BucketView, CustomerKey, HeldMemory, ObjectInfo, Purpose, Range};
 
 /// An entry of up to this size is read completely before it is sent. A reader's admission to the memory budget covers that much.
 const BUFFERED_BYTES: u64 = 256 * 1024;
@@ -98,52 +98,6 @@ impl Shared {
             Ok(opened) => Ok(opened),
             Err(failure) => Err(hide_missing_key(state, &request, failure).await),
         }
-    }
-
-    /// Whether [`Shared::get_small`] may be tried for an entry.
-    pub(super) fn is_plain(&self, entry: &Entry) -> bool {
-        !self.is_cache && self.customer.is_none() && entry.range.is_none() && entry.version.is_none()
-    }
-
-    /// What [`Shared::get`] returns for each entry, if that is a small object. The result may end early.
-    pub(super) async fn get_small<O: Objects>(
-        &self,
-        state: &ServerState<O>,
-        batch: &Request<'_>,
-        entries: &[Entry],
-    ) -> Vec<Option<Opened<O::Reader>>> {
-        let (mut requests, mut keys) = (Vec::with_capacity(entries.len()), Vec::with_capacity(entries.len()));
-        let mut bucket = None;
-        for entry in entries {
-            let request = batch.for_entry("GET", Operation::GetObject { part: None }, entry);
-            if authorize(state, &request, self.client).await.is_err() {
-                break;
-            }
-            // The first key has the oldest access mark, so the drives refuse the read if the policies change during this loop.
-            if bucket.is_none() {
-                let Ok((first, _)) = request.object(&state.objects).await else {
-                    break;
-                };
-                bucket = Some(first);
-            }
-            requests.push(request);
-            keys.push(entry.key.clone());
-        }
-        let Some(bucket) = bucket else { return Vec::new() };
-        let objects = state.objects.get_small(bucket, &keys).await;
-        let open = |(object, request): (Option<SmallObject<O::Reader>>, &Request<'_>)| {
-            let object = object.filter(|object| authorize_read(request, &object.info.metadata, true).is_ok())?;
-            Some(Opened {
-                status: 200,
-                length: object.info.size,
-                info: object.info,
-                bucket,
-                buffered: Some(object.pieces),
-                is_mapped: false,
-                reader: object.reader,
-            })
-        };
-        objects.into_iter().zip(&requests).map(open).collect()
     }
 
     async fn open<O: Objects>(

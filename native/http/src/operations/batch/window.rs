@@ -4,11 +4,13 @@
 //! So all batches together hold at most the spare part of the budget while they wait, and cannot deadlock each other. An entry that is not
 //! kept is read again.
 //!
-//! Consecutive entries are first tried as a group, which costs one request to each drive. That ends once a group is mostly not small objects.
+//! Consecutive entries are first tried as a group, which costs one request to each drive. That ends once most entries of a group need
+//! reads of their own.
 
 use crate::errors::Failure;
 use crate::objects::Objects;
 use crate::operations::batch::entry::{Opened, Shared};
+use crate::operations::batch::group::{group_length, read_group};
 use crate::request::Request;
 use crate::request::key_list::Entry;
 use crate::state::ServerState;
@@ -140,6 +142,10 @@ impl<'b, O: Objects> Window<'b, O> {
                 }
             }
             let Some(&index) = self.unread.first() else { return };
+            // The running group shows whether another is worthwhile.
+            if (self.is_group_running && index >= self.ungrouped) || index >= self.cursor + SMALL_OBJECTS_AT_ONCE {
+                return;
+            }
             let group = self.group_at(index);
             let width = if group.is_some() && self.width > 0 {
                 SMALL_OBJECTS_AT_ONCE
@@ -148,8 +154,7 @@ impl<'b, O: Objects> Window<'b, O> {
             };
             let may_start =
                 self.is_awaited(index, phase) || (index < self.cursor + width && self.state.objects.has_spare_memory(HEADROOM_BYTES));
-            // The running group shows whether another is worthwhile.
-            if !may_start || (self.is_group_running && index >= self.ungrouped) {
+            if !may_start {
                 return;
             }
             let (state, request, shared, entries) = (self.state, self.request, self.shared, self.entries);
@@ -161,7 +166,7 @@ impl<'b, O: Objects> Window<'b, O> {
                 Some(indexes) => {
                     indexes.clone().for_each(|index| _ = self.unread.remove(&index));
                     (self.ungrouped, self.is_group_running) = (indexes.end, true);
-                    async move { Read::Group(indexes.clone(), shared.get_small(state, request, &entries[indexes]).await) }.boxed_local()
+                    async move { Read::Group(indexes.clone(), read_group(state, request, shared, &entries[indexes]).await) }.boxed_local()
                 }
             });
         }
@@ -173,9 +178,8 @@ impl<'b, O: Objects> Window<'b, O> {
 
     /// The group that would begin with an entry.
     fn group_at(&self, index: usize) -> Option<Range<usize>> {
-        let is_member =
-            |index: &usize| *index >= self.ungrouped && self.unread.contains(index) && self.shared.is_plain(&self.entries[*index]);
-        let count = (index..index + SMALL_OBJECTS_AT_ONCE).take_while(is_member).count();
+        let free = (index..).take_while(|index| *index >= self.ungrouped && self.unread.contains(index));
+        let count = group_length(self.shared, free.map(|index| &self.entries[index]));
         (count > 1).then_some(index..index + count)
     }
 

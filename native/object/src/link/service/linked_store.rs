@@ -182,6 +182,13 @@ impl LinkedStore {
             objects
         })
     }
+    pub async fn get_ranges(&self, bucket: BucketView, key: &Bytes, ranges: &[Range]) -> Vec<Option<SmallObject>> {
+        let objects = self.store.get_ranges(bucket, key, ranges).await;
+        if let Some(context) = self.context.as_ref().filter(|_| bucket.imports()) {
+            objects.iter().flatten().for_each(|_| context.note_read(bucket, key, Count::Hits));
+        }
+        objects
+    }
     pub fn list(&self, bucket: BucketView, listing: Listing) -> Pending<'_, ListPage> {
         match bucket.imports() {
             true => self.imported(bucket, listing.clone(), self.store.list(bucket, listing)),
