@@ -4,7 +4,6 @@ pub(crate) mod byte_span;
 pub(crate) mod checksum_kind;
 pub(crate) mod encrypted_body;
 pub(crate) mod encryption;
-pub(crate) mod flow;
 pub(crate) mod held_memory;
 pub(crate) mod lease;
 pub(crate) mod memory;

@@ -26,7 +26,6 @@ mod writes;
 
 use crate::admission::{Intent, destination_of, operation_on};
 use crate::body::byte_span::ByteSpan;
-use crate::body::flow::BodyKind;
 use crate::body::held_memory::HeldMemory;
 use crate::bucket::buckets::Buckets;
 use crate::bucket::quota_check::Quotas;
@@ -60,6 +59,7 @@ use bytes::Bytes;
 use openlake_drive::{Ballot, Drive, Key, Space};
 use openlake_io::Runtime;
 use openlake_peer::Mesh;
+use openlake_qos::Direction;
 use std::rc::{Rc, Weak};
 use std::sync::Arc;
 use std::time::Duration;
@@ -236,7 +236,7 @@ impl Store {
     }
     /// Waits for memory for a body that the caller buffers entirely.
     pub fn hold_memory(&self, bytes: u64) -> Pending<'_, HeldMemory> {
-        Box::pin(async move { self.coordinator.admit(BodyKind::Upload, bytes).await.map(HeldMemory::new) })
+        Box::pin(async move { self.coordinator.admit(Direction::Upload, bytes).await.map(HeldMemory::new) })
     }
     /// Whether `bytes` of that memory could be used to read ahead: no body waits, and enough would remain for what bodies need.
     pub fn has_spare_memory(&self, bytes: usize) -> bool {

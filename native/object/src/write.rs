@@ -14,3 +14,4 @@ pub(crate) mod stripe_assembler;
 pub(crate) mod traces;
 pub(crate) mod transfer;
 mod transfer_share;
+mod upload_memory;

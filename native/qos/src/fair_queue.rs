@@ -84,6 +84,14 @@ impl<K: Copy + Ord, T> FairQueue<K, T> {
         Some(item)
     }
 
+    /// Lets the flows that wait now, or begin to, get this much service before a flow of equal holdings is served again.
+    pub fn defer(&mut self, key: K, service: u64) {
+        let served = self.virtual_time + service;
+        if !self.is_empty() {
+            self.change(key, |flow| flow.served = flow.served.max(served));
+        }
+    }
+
     /// How much of the resource a flow holds.
     pub fn held(&self, key: K) -> u64 {
         self.flows.get(&key).map_or(0, |flow| flow.held)

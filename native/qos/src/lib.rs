@@ -3,6 +3,7 @@
 //! ```text
 //! limiter         the rate limit of a user or a bucket on this node
 //!   token_bucket    one limit of requests or bytes
+//! ledger          one core's memory for bodies
 //! gate            lets users wait in front of a congested drive or control plane
 //!   depth           how many calls that gets at once
 //!   semaphore       a capacity that users wait for
@@ -15,6 +16,7 @@
 mod depth;
 mod fair_queue;
 mod gate;
+mod ledger;
 mod limiter;
 mod semaphore;
 mod token_bucket;
@@ -23,6 +25,7 @@ mod user;
 pub use depth::GatePolicy;
 pub use fair_queue::FairQueue;
 pub use gate::{Gate, Passage};
+pub use ledger::{Direction, Entry, Ledger, Progress, STARVING_AFTER};
 pub use limiter::{Limiter, RateLimit, Reservation, Unit};
 pub use semaphore::{FairSemaphore, Permit};
 pub use token_bucket::{Demand, Share};

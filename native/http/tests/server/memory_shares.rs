@@ -66,7 +66,6 @@ fn slow_uploads_take_turns_and_no_upload_of_another_user_fails() {
         }
         let body = content(6 * MIB);
         let slow = (0..30).map(async |number| {
-            // The first team fills the memory, and the second borrows what is left.
             node.runtime.sleep(Duration::from_millis(10) * number as u32).await;
             let ask = Ask::new("PUT", &format!("/bucket/{number}")).body(&body);
             ask_as(&node, TEAMS[number / 10], ask, 100 * KIB).await.status
@@ -81,6 +80,33 @@ fn slow_uploads_take_turns_and_no_upload_of_another_user_fails() {
         let stored = statuses.iter().rposition(|status| *status == 200).expect("some are stored");
         assert!(node.ask(Ask::new("GET", &format!("/bucket/{stored}"))).await.body == body);
     });
+}
+
+#[test]
+fn no_upload_is_refused_beside_many_users_with_a_slow_upload_each() {
+    for (users, memory) in [(24, 26 * MIB), (200, 112 * MIB)] {
+        with_node_of((12, 4), 1000, memory, async move |node| {
+            let names: Vec<String> = (0..users).map(|number| format!("user{number}")).collect();
+            for name in names.iter().map(String::as_str).chain(["quick"]) {
+                add_role(&node, name, "").await;
+            }
+            let (body, end) = (content(2 * MIB), node.runtime.now().after(20 * SECOND));
+            let slow = names.iter().map(async |name| {
+                while node.runtime.now() < end {
+                    let answer = ask_as(&node, name, Ask::new("PUT", "/bucket/slow").body(&body), 128 * KIB).await;
+                    if answer.status == 200 {
+                        return true;
+                    }
+                    assert_eq!(answer.status, 503, "{}", answer.text());
+                }
+                false
+            });
+            let (stored, _) = futures_util::join!(join_all(slow), join_all((0..3).map(|_| quick_uploads(&node, 10))));
+            let stored = stored.iter().filter(|is_stored| **is_stored).count();
+            assert!(stored >= memory / 2 / (2 * MIB), "{stored} of {users}");
+            assert!(node.ask(Ask::new("GET", "/bucket/slow")).await.body == body);
+        });
+    }
 }
 
 #[test]

@@ -3,10 +3,8 @@
 //! A slow client keeps the memory until another body needs it. Only time spent waiting for the client counts, so a busy server or a slow
 //! drive never makes a client look slow.
 
-use crate::body::flow::Flow;
 use openlake_io::{Instant, Runtime};
 use std::cell::{Cell, RefCell};
-use std::cmp::Reverse;
 use std::future::poll_fn;
 use std::pin::pin;
 use std::rc::{Rc, Weak};
@@ -58,8 +56,6 @@ pub struct MemoryLease {
     leases: Rc<MemoryLeases>,
     bytes: usize,
     client: Client,
-    /// For whom the memory counts, unless the body is small.
-    owner: Option<Flow>,
     is_revoked: Cell<bool>,
     is_listed: Cell<bool>,
     /// Since when it waits for the client; `None` if it does not.
@@ -72,12 +68,11 @@ pub struct MemoryLease {
 }
 
 impl MemoryLease {
-    pub(crate) fn new(leases: &Rc<MemoryLeases>, bytes: usize, client: Client, owner: Option<Flow>) -> Rc<MemoryLease> {
+    pub(crate) fn new(leases: &Rc<MemoryLeases>, bytes: usize, client: Client) -> Rc<MemoryLease> {
         Rc::new(MemoryLease {
             leases: leases.clone(),
             bytes,
             client,
-            owner,
             is_revoked: Cell::new(false),
             is_listed: Cell::new(false),
             waits_since: Cell::new(None),
@@ -162,25 +157,6 @@ impl MemoryLeases {
             leases.retain(|lease| lease.strong_count() > 0);
         }
         leases.push(Rc::downgrade(lease));
-    }
-
-    /// Revokes the lease of one upload that waits for its client, unless an earlier revocation is still to free memory. It is the one that
-    /// would lose least, of the flow that holds most. That flow must keep at least `bytes`.
-    pub(crate) fn evict(&self, bytes: usize, held_by: impl Fn(Flow) -> usize) {
-        let leases: Vec<Rc<MemoryLease>> = self.0.borrow().iter().filter_map(Weak::upgrade).collect();
-        if leases.iter().any(|lease| lease.is_revoked.get()) {
-            return;
-        }
-        let uploads = leases
-            .iter()
-            .filter(|lease| lease.client == Client::Sends && lease.waits_since.get().is_some());
-        let evicted = uploads
-            .filter_map(|lease| Some((held_by(lease.owner?), lease)))
-            .filter(|(held, lease)| *held >= lease.bytes + bytes)
-            .max_by_key(|(held, lease)| (*held, Reverse(lease.moved_in_all.get())));
-        if let Some((_, lease)) = evicted {
-            lease.revoke();
-        }
     }
 
     /// Revokes leases of slow clients, the slowest first, until `bytes` will be free.

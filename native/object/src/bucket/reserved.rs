@@ -1,6 +1,5 @@
 //! Reads and lists records of the reserved bucket in their home sets. `copies/read.rs` also does so while one of these is unavailable.
 
-use crate::body::flow::BodyKind;
 use crate::body::stripe::{INLINE_BYTES, geometry_of};
 use crate::error::StoreError;
 use crate::list::page::{Listing, list_heads};
@@ -16,6 +15,7 @@ use crate::set::routing::Routing;
 use bytes::Bytes;
 use openlake_drive::{Cursors, Head, Kind, Position};
 use openlake_peer::ClusterLayout;
+use openlake_qos::Direction;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -82,7 +82,7 @@ pub(crate) async fn read_stored(operation: &Rc<Operation>) -> Result<Option<Stor
         // A caller may hold memory for the body of its reply, so small records wait for none.
         let _place = match is_here {
             true => None,
-            false => Some(operation.coordinator.admit(BodyKind::Download, head.payload_size).await?),
+            false => Some(operation.coordinator.admit(Direction::Download, head.payload_size).await?),
         };
         operation.deadline.restart();
         match read_all(operation, located).await {

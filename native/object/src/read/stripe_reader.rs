@@ -109,7 +109,7 @@ impl StripeReader {
         let mut reader = StripeReader::new(version, first, length);
         let span = match brought {
             _ if reader.is_inline() => reader.peek(INLINE_SPAN_BYTES / stripe, 0).map(|length| (length, None)),
-            Some(hold) => reader.peek(hold.bytes as u64 / stripe, 0).map(|length| (length, Some(hold))),
+            Some(hold) => reader.peek(hold.bytes() as u64 / stripe, 0).map(|length| (length, Some(hold))),
             None => reader.next_span(),
         };
         if let Some((length, hold)) = span {
@@ -268,7 +268,7 @@ impl StripeReader {
     fn hold_ahead(&self, length: u64, share: u64) -> Option<Hold> {
         let (budget, user) = (&self.coordinator().body_budget, self.version.operation.user());
         let holds = self.ahead.iter().map(|(_, hold)| hold).chain([&self.held]).flatten();
-        let held: usize = holds.map(|hold| hold.bytes).sum();
+        let held: usize = holds.map(|hold| hold.bytes()).sum();
         match held as u64 + length <= share {
             true if self.ahead.is_empty() => budget.take_span(user, length as usize),
             true => budget.take_ahead(user, length as usize),

@@ -1,7 +1,6 @@
 //! One pass over a range: copies each leaving key that its target lacks, or holds in another version or on too few drives
 //! (rebalancing.md, "Moving a range").
 
-use crate::body::flow::BodyKind;
 use crate::error::StoreError;
 use crate::list::set_cursor::after;
 use crate::pacing::pace::MAX_AT_ONCE;
@@ -25,6 +24,7 @@ use futures_util::future::{OptionFuture, try_join_all};
 use futures_util::stream::FuturesUnordered;
 use openlake_drive::mutation::{Mutation, is_on};
 use openlake_drive::{Head, Key, Kind, Position, Space};
+use openlake_qos::Direction;
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -293,7 +293,7 @@ impl<'run> Pass<'run> {
             let needed = needed_to_transfer(&target, &head);
             let _memory = target
                 .coordinator
-                .admit(BodyKind::Upload, needed)
+                .admit(Direction::Upload, needed)
                 .await
                 .map_err(ReadError::Failed)?;
             sealed_copies.supersede(key, head.write_id);

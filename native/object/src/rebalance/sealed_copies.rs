@@ -1,6 +1,5 @@
 //! Copies under a seal: their memory, and the bytes that they leave staged when the seal times out.
 
-use crate::body::flow::BodyKind;
 use crate::read::version::{Located, ReadError};
 use crate::set::operation::Operation;
 use crate::write::duplicates::Candidates;
@@ -8,6 +7,7 @@ use crate::write::stage::Staged;
 use crate::write::transfer::{Transferred, needed_to_transfer, transfer};
 use futures_util::lock::Mutex;
 use openlake_drive::{Ballot, Key, Position, WriteId};
+use openlake_qos::Direction;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -36,7 +36,7 @@ impl SealedCopies {
         candidates: &Candidates,
     ) -> Result<Transferred, ReadError> {
         let needed = usize::try_from(needed_to_transfer(target, &located.head)).unwrap_or(usize::MAX);
-        let memory = target.coordinator.body_budget.try_admit(BodyKind::Upload, needed);
+        let memory = target.coordinator.body_budget.try_admit(Direction::Upload, needed);
         let _overdraft = match memory {
             Some(_) => None,
             None => Some(self.overdraft.lock().await),

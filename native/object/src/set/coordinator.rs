@@ -1,6 +1,5 @@
 //! One core's coordinator: what every operation on any key needs.
 
-use crate::body::flow::BodyKind;
 use crate::body::memory::{BodyBudget, Hold};
 use crate::body::wrapping_keys::WrappingKeys;
 use crate::error::StoreError;
@@ -32,6 +31,7 @@ use openlake_encryption::KeyRing;
 use openlake_erasure::Code;
 use openlake_io::{Instant, Runtime};
 use openlake_peer::SlotId;
+use openlake_qos::Direction;
 use std::cell::{Cell, OnceCell, RefCell};
 use std::rc::{Rc, Weak};
 use std::sync::Arc;
@@ -210,9 +210,9 @@ impl Coordinator {
         self.client_latency.record(self.runtime.now().since(began));
     }
     /// Waits for the memory that a client's body needs to make progress.
-    pub async fn admit(&self, kind: BodyKind, bytes: u64) -> Result<Hold, StoreError> {
+    pub async fn admit(&self, direction: Direction, bytes: u64) -> Result<Hold, StoreError> {
         let (bytes, began) = (usize::try_from(bytes).unwrap_or(usize::MAX), self.runtime.now());
-        let hold = self.body_budget.admit(&self.runtime, kind, bytes, self.deadline).await;
+        let hold = self.body_budget.admit(&self.runtime, direction, bytes, self.deadline).await;
         let is_awaited = !has_client_gone(self.runtime.now().since(began));
         hold.filter(|_| is_awaited).ok_or(StoreError::Busy)
     }

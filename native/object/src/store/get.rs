@@ -3,7 +3,6 @@
 use crate::admission::{Intent, operation_on};
 use crate::body::byte_span::ByteSpan;
 use crate::body::encryption::Opening;
-use crate::body::flow::BodyKind;
 use crate::body::memory::Hold;
 use crate::body::stripe::{INLINE_BYTES, geometry_of};
 use crate::error::StoreError;
@@ -29,6 +28,7 @@ use crate::store::read_request::{Purpose, Range, clip};
 use crate::write::put::needed_to_store;
 use openlake_drive::{Head, Key};
 use openlake_encryption::encrypted_length;
+use openlake_qos::Direction;
 use std::rc::Rc;
 
 /// Blocks of each shard that come with a head that is read for its list of parts.
@@ -86,18 +86,18 @@ pub(crate) async fn open_range(
     // Before any memory is asked for, as a key management service may take long.
     let opening = Opening::of(&coordinator.keys, &operation.key, &head.metadata).await;
     let opening = opening.map_err(ReadError::Failed)?;
-    let (kind, needed_to_copy) = match purpose {
-        Purpose::Reply | Purpose::Region | Purpose::Direct => (BodyKind::Download, 0),
-        Purpose::Copy => (BodyKind::Upload, needed_to_store(operation, encrypted_length(length))),
+    let (direction, needed_to_copy) = match purpose {
+        Purpose::Reply | Purpose::Region | Purpose::Direct => (Direction::Download, 0),
+        Purpose::Copy => (Direction::Upload, needed_to_store(operation, encrypted_length(length))),
     };
     let needed = needed_bytes(&head, length) + needed_to_copy;
-    let mut place = match coordinator.body_budget.try_admit(kind, needed as usize) {
+    let mut place = match coordinator.body_budget.try_admit(direction, needed as usize) {
         Some(place) => place,
         None => {
             // A request that waits for memory must hold none that others wait for.
             located.release_bytes();
             brought = None;
-            let place = coordinator.admit(kind, needed).await.map_err(ReadError::Failed)?;
+            let place = coordinator.admit(direction, needed).await.map_err(ReadError::Failed)?;
             operation.deadline.restart();
             place
         }
@@ -114,7 +114,7 @@ pub(crate) async fn open_range(
         parts.map(|reader| {
             // Of the manifest, only the parts of the range stay in memory.
             let unused = (head.payload_size as usize).saturating_sub(reader.list_bytes());
-            place.shrink_to(place.bytes.saturating_sub(unused));
+            place.shrink_to(place.bytes().saturating_sub(unused));
             ObjectBody::new(Source::Parts(Box::new(reader)), opening, place)
         })
     } else {

@@ -1,6 +1,5 @@
 //! A holder's side of a direct transfer: checks a client's request against its grant, and passes it to the drive (direct.md).
 
-use crate::body::flow::BodyKind;
 use crate::body::held_memory::HeldMemory;
 use crate::error::Pending;
 use crate::read::stripe_reader::MIN_READER_BYTES;
@@ -12,6 +11,7 @@ use futures_util::future::LocalBoxFuture;
 use openlake_direct::MAX_REQUEST_BYTES;
 use openlake_drive::{Answer, Block, ClientRequest, Request, ShardBytes, SuppliedBlocks, Verifier};
 use openlake_peer::{Bearer, Grant, Mesh, ShardGrant, SlotId, Urgency};
+use openlake_qos::Direction;
 use std::ops::Range;
 use std::rc::Rc;
 
@@ -104,7 +104,7 @@ impl Store {
     pub fn hold_memory_briefly(&self, bytes: u64) -> Pending<'_, HeldMemory> {
         Box::pin(async move {
             self.coordinator
-                .admit(BodyKind::Download, bytes)
+                .admit(Direction::Download, bytes)
                 .await
                 .map(HeldMemory::without_lease)
         })

@@ -1,7 +1,6 @@
 //! The body of a reply: verified bytes of one version.
 
 use crate::body::encryption::{CustomerKey, Opening};
-use crate::body::flow::BodyKind;
 use crate::body::lease::{Client, MemoryLease};
 use crate::body::memory::Hold;
 use crate::body::stored::StoredBytes;
@@ -13,7 +12,9 @@ use crate::read::stripe_reader::MIN_READER_BYTES;
 use crate::set::grants::Offer;
 use bytes::Bytes;
 use openlake_direct::ShardMap;
+use openlake_io::Runtime;
 use openlake_peer::{Bearer, ClientRegion};
+use openlake_qos::Direction;
 use openlake_remote::Content;
 use std::rc::{Rc, Weak};
 
@@ -95,7 +96,7 @@ impl ObjectBody {
     }
     /// The lease on its memory, which applies to a client that reads slowly.
     pub fn lease(&mut self) -> Weak<MemoryLease> {
-        let place = self.place.as_mut().filter(|place| place.bytes > 0);
+        let place = self.place.as_mut().filter(|place| place.bytes() > 0);
         place.map(|place| place.lease_to(Client::Reads)).unwrap_or_default()
     }
     /// Whether it failed because the version is no longer stored.
@@ -116,7 +117,7 @@ impl ObjectBody {
     /// The next bytes; `None` at the end. After an error the connection must be closed.
     pub async fn next(&mut self) -> Option<Result<Bytes, StoreError>> {
         loop {
-            if self.place.as_ref().is_some_and(|place| place.must_yield(BodyKind::Download)) {
+            if self.must_yield() {
                 self.rest(0);
             }
             let is_suspended = self.place.as_ref().is_some_and(Hold::is_suspended);
@@ -209,20 +210,27 @@ impl ObjectBody {
         }
         if let Some(place) = self.place.as_mut().filter(|_| has_rested) {
             // A list of parts stays.
-            place.suspend(place.bytes.saturating_sub(MIN_READER_BYTES as usize));
+            place.suspend(place.bytes().saturating_sub(MIN_READER_BYTES as usize));
         }
         has_rested
     }
+    /// `None`: its source cannot be suspended.
+    fn runtime(&self) -> Option<&Runtime> {
+        match &self.source {
+            Source::Payload(reader) => Some(&reader.coordinator().runtime),
+            Source::Parts(reader) => Some(&reader.coordinator().runtime),
+            Source::Empty | Source::Remote(_) => None,
+        }
+    }
+    fn must_yield(&self) -> bool {
+        let running = self.place.as_ref().zip(self.runtime());
+        running.is_some_and(|(place, runtime)| place.must_yield(Direction::Download, runtime))
+    }
     /// Takes the memory again. False: there is none.
     async fn resume(&mut self) -> bool {
-        let coordinator = match &self.source {
-            Source::Payload(reader) => reader.coordinator(),
-            Source::Parts(reader) => reader.coordinator(),
-            Source::Empty | Source::Remote(_) => return true,
-        };
-        match &mut self.place {
-            Some(place) => place.resume(&coordinator.runtime, coordinator.deadline).await,
-            None => true,
+        match (self.runtime().cloned(), &mut self.place) {
+            (Some(runtime), Some(place)) => place.resume(&runtime).await.is_ok(),
+            _ => true,
         }
     }
 }

@@ -3,7 +3,6 @@
 //! The current version is stored under the object's key, all others in the space `Version`. A write copies the current one there between
 //! its prepare and its proposal: if the key changes meanwhile, the proposal is refused and the write retries.
 
-use crate::body::flow::BodyKind;
 use crate::commit::condition::Condition;
 use crate::commit::promises::newest_without;
 use crate::commit::rules::WriteRules;
@@ -23,6 +22,7 @@ use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
 use openlake_drive::Head;
 use openlake_drive::mutation::{Mutation, is_on};
+use openlake_qos::Direction;
 use std::rc::Rc;
 
 /// Binds `operation` to the versioning state of its bucket, and returns the rules under which a client's write must be made on it.
@@ -88,7 +88,7 @@ async fn preserve_found(source: &Rc<Operation>, versioning: Versioning, head: &H
     let bytes = usize::try_from(head.payload_size).unwrap_or(usize::MAX).min(MAX_BYTES);
     let hold = coordinator
         .preserve_budget
-        .admit(&coordinator.runtime, BodyKind::Upload, 2 * bytes, coordinator.deadline)
+        .admit(&coordinator.runtime, Direction::Upload, 2 * bytes, coordinator.deadline)
         .await;
     let _hold = hold.ok_or(ReadError::Failed(StoreError::Busy))?;
     let located = Located::new(head.clone(), holders);

@@ -1,7 +1,6 @@
 //! Stores a body. A small one travels inside the record, a large one is staged first.
 
 use crate::body::encrypted_body::EncryptedBody;
-use crate::body::flow::BodyKind;
 use crate::body::lease::Client;
 use crate::body::memory::Hold;
 use crate::body::stream::{Body, HeldBody, ResumedBody, read_small};
@@ -24,8 +23,10 @@ use crate::write::stage::{self, Staged, prepay_stripe, stage};
 use crate::write::stage_copy::stage_copy;
 use crate::write::stage_direct::stage_direct;
 use crate::write::stage_share::try_share;
+use crate::write::upload_memory::await_whole;
 use bytes::{Bytes, BytesMut};
 use openlake_drive::{Ballot, Coding, WriteId};
+use openlake_qos::Direction;
 use std::rc::Rc;
 
 /// A client's body that was completely received and verified, and is not proposed yet.
@@ -90,7 +91,7 @@ pub(crate) async fn receive_body(operation: &Rc<Operation>, write_id: WriteId, b
         }
         let mut place = operation
             .coordinator
-            .admit(BodyKind::Upload, needed_to_store(operation, length))
+            .admit(Direction::Upload, needed_to_store(operation, length))
             .await?;
         body.use_lease(place.lease_to(Client::Sends));
         Some(place)
@@ -102,7 +103,11 @@ pub(crate) async fn receive_body(operation: &Rc<Operation>, write_id: WriteId, b
     } else if body.has_open_end() {
         Box::pin(receive_open(operation, write_id, body, memory.as_mut())).await?
     } else if is_small(operation, length) {
-        ReceivedBytes::Small(read_small(body, length).await?)
+        let runtime = &operation.coordinator.runtime;
+        ReceivedBytes::Small(match memory.as_mut().filter(|hold| hold.is_running()) {
+            Some(hold) => Box::pin(await_whole(hold, runtime, length, read_small(body, length))).await??,
+            None => read_small(body, length).await?,
+        })
     } else {
         let copied = match &source {
             Some(source) => match Box::pin(try_share(operation, write_id, source)).await {

@@ -2,7 +2,6 @@
 
 mod lanes;
 
-use crate::body::flow::BodyKind;
 use crate::body::memory::Hold;
 use crate::body::stream::Body;
 use crate::body::stripe::{BLOCK_SHIFT, geometry_of};
@@ -12,12 +11,11 @@ use crate::requester::account::{Pacing, prepay_upload};
 use crate::set::operation::Operation;
 use crate::set::slot_mask::bit;
 use crate::write::stripe_assembler::StripeAssembler;
+use crate::write::upload_memory::{PIECE_BLOCKS, UploadMemory};
 use lanes::Lanes;
 use openlake_drive::{Ballot, Coding, Request, Shard, WriteId};
+use openlake_qos::Direction;
 use std::rc::Rc;
-
-/// A body is received in pieces of this many blocks.
-const PIECE_BLOCKS: usize = 2;
 
 /// What a large body needs to make progress: a stripe on its way to the slots, or the next one and a piece of the one after it.
 pub(crate) fn needed_bytes(operation: &Operation) -> u64 {
@@ -88,18 +86,20 @@ pub(crate) async fn stage(
     })
 }
 
-async fn feed(lanes: &mut Lanes, body: &mut dyn Body, mut memory: Option<&mut Hold>) -> Result<(), StoreError> {
+async fn feed(lanes: &mut Lanes, body: &mut dyn Body, memory: Option<&mut Hold>) -> Result<(), StoreError> {
     let (operation, coding) = (lanes.operation.clone(), lanes.coding);
+    let (runtime, stripe_bytes) = (&operation.coordinator.runtime, u64::from(coding.data.max(1)) << coding.block_shift);
+    let mut memory = memory.map(|hold| UploadMemory::new(hold, runtime, stripe_bytes));
     let budget = operation.coordinator.body_budget.clone();
     body.use_spare_memory(Rc::new(move |bytes| Some(Box::new(budget.take(bytes)?))));
     body.delegate_crc64();
     let mut assembler = StripeAssembler::new(1 << coding.block_shift, usize::from(coding.data.max(1)));
     while (body.has_open_end() || lanes.received < body.length())
-        && let Some(mut piece) = lanes.receive(body).await?
+        && let Some(mut piece) = lanes.receive(body, memory.as_mut()).await?
     {
         let mut has_ended_stripe = false;
         while let Some(blocks) = assembler.next_stripe(&mut piece) {
-            operation.coordinator.runtime.bulk_turn().await;
+            runtime.bulk_turn().await;
             lanes.add(with_parity(&operation, coding, blocks)?);
             lanes.make_room().await?;
             has_ended_stripe = true;
@@ -107,9 +107,9 @@ async fn feed(lanes: &mut Lanes, body: &mut dyn Body, mut memory: Option<&mut Ho
         let left_bytes = body.length().saturating_sub(lanes.received);
         if let Some(memory) = memory.as_mut().filter(|_| has_ended_stripe && left_bytes > 0) {
             let pacing = prepay_stripe(&operation, left_bytes);
-            if pacing.is_some() || memory.must_yield(BodyKind::Upload) {
+            if pacing.is_some() || memory.hold.must_yield(Direction::Upload, runtime) {
                 let kept_bytes = if assembler.is_aligned() { 0 } else { PIECE_BLOCKS << BLOCK_SHIFT };
-                Box::pin(lanes.suspend(memory, kept_bytes, pacing)).await?;
+                Box::pin(lanes.suspend(memory.hold, kept_bytes, pacing)).await?;
             }
         }
     }
@@ -120,7 +120,7 @@ async fn feed(lanes: &mut Lanes, body: &mut dyn Body, mut memory: Option<&mut Ho
     drop(last);
     // The body verifies the client's checksum before it reports its end.
     body.set_crc64(lanes.crc64);
-    while lanes.receive(body).await?.is_some() {}
+    while lanes.receive(body, None).await?.is_some() {}
     lanes.send_batch();
     lanes.drain(0).await
 }

@@ -1,11 +1,12 @@
-//! Who gets memory, who waits for it, and who must give it back.
+//! Bodies that wait for memory, and clients that lose their leases.
 
-use super::BodyKind::{Download, Upload};
+use super::Direction::Upload;
 use super::*;
 use crate::body::lease::{Client, Revoked};
 use crate::requester::account::RequestAccount;
 use futures_util::FutureExt;
 use openlake_io::{SimOptions, SimWorld};
+use std::cell::Cell;
 use std::net::Ipv4Addr;
 
 const MIB: usize = 1 << 20;
@@ -121,82 +122,11 @@ fn what_is_dropped_can_be_taken_again() {
     assert!(budget.take(3 * MIB).is_some());
 }
 
-#[test]
-fn little_is_read_ahead_however_much_memory_there_is() {
-    let budget = BodyBudget::new(1 << 30);
-    let one = budget.take_ahead(User::NODE, AHEAD_BYTES - MIB);
-    assert!(one.is_some() && budget.take_ahead(User::NODE, 2 * MIB).is_none());
-    assert!(budget.take(2 * MIB).is_some(), "what a client waits for is not read ahead");
-    drop(one);
-    assert!(budget.take_ahead(User::NODE, AHEAD_BYTES).is_some());
-}
-
-#[test]
-fn bodies_have_more_than_what_they_need_only_where_others_find_theirs() {
-    let budget = BodyBudget::new(8 * MIB);
-    let _spare = budget.take(4 * MIB).expect("a half");
-    let _needs = [MIB, MIB].map(|bytes| budget.try_admit(Upload, bytes).expect("up to three quarters"));
-    assert!(budget.try_admit(Upload, MIB).is_none());
-    assert!(
-        budget.try_admit(Upload, SMALL_BYTES).is_some(),
-        "the last quarter is for small ones"
-    );
-}
-
-#[test]
-fn readers_share_a_reserve_that_uploads_neither_take_nor_wait_for() {
-    let budget = BodyBudget::new(32 * MIB);
-    let reader = Reader::join(&budget, User::NODE);
-    assert_eq!(reader.share_bytes(), 16 * MIB, "all that is spare");
-    let mut uploads: Vec<Hold> = std::iter::from_fn(|| budget.try_admit(Upload, 2 * MIB)).collect();
-    let other = Reader::join(&budget, User::NODE);
-    assert_eq!((uploads.len(), other.share_bytes()), (12, 3 * MIB));
-    let spans = [3 * MIB, 3 * MIB, 1].map(|bytes| budget.take_span(User::NODE, bytes));
-    assert_eq!(spans.each_ref().map(Option::is_some), [true, true, false]);
-    uploads.pop();
-    let (upload, small) = (budget.try_admit(Upload, 2 * MIB), budget.try_admit(Upload, SMALL_BYTES));
-    assert!(upload.is_some() && small.is_some());
-}
-
-#[test]
-fn oversized_bodies_are_admitted_one_at_a_time_along_with_small_ones() {
-    let budget = BodyBudget::new(MIB);
-    let _small = budget.try_admit(Upload, SMALL_BYTES).expect("there is room");
-    let one = budget.try_admit(Upload, 10 * MIB);
-    assert!(one.is_some() && budget.try_admit(Upload, 10 * MIB).is_none());
-    drop(one);
-    assert!(budget.try_admit(Upload, 10 * MIB).is_some());
-}
-
 /// Runs `work` as a request of a user.
 async fn as_user<T>(name: &str, work: impl Future<Output = T>) -> T {
     let account = RequestAccount::new(|| true, None);
     account.user.set(User::named(name));
     account.run(std::pin::pin!(work)).await
-}
-
-/// All bodies of this kind and size that a user gets without waiting.
-async fn fill(budget: &Rc<BodyBudget>, name: &str, kind: BodyKind, bytes: usize) -> Vec<Hold> {
-    as_user(name, async { std::iter::from_fn(|| budget.try_admit(kind, bytes)).collect() }).await
-}
-
-#[test]
-fn uploads_that_fill_the_memory_leave_room_for_downloads_and_for_other_users() {
-    with_clients(async |_, _| {
-        let budget = BodyBudget::new(64 * MIB);
-        let busy = fill(&budget, "busy", Upload, 2 * MIB).await;
-        let (other, third) = (
-            fill(&budget, "other", Upload, 2 * MIB).await,
-            fill(&budget, "third", Upload, 2 * MIB).await,
-        );
-        let downloads = fill(&budget, "busy", Download, MIB / 4).await;
-        assert_eq!([&busy, &other, &third, &downloads].map(Vec::len), [24, 3, 0, 12]);
-        assert!(budget.try_admit(Upload, SMALL_BYTES).is_some());
-        drop((other, downloads));
-        assert!(fill(&budget, "busy", Upload, 2 * MIB).await.is_empty(), "the reserve stays");
-        drop(busy);
-        assert_eq!((budget.left.get(), budget.borrowed.get()), (64 * MIB, 0));
-    });
 }
 
 #[test]
@@ -222,14 +152,4 @@ fn users_get_the_same_memory_however_many_connections_they_have() {
         let (busy, other) = futures_util::join!(uploads_of("busy", 64), uploads_of("other", 4));
         assert!(3 * other >= busy + other && 3 * busy >= busy + other, "{busy} and {other}");
     });
-}
-
-#[test]
-fn many_readers_of_one_user_leave_spans_to_another() {
-    let (budget, [busy, other]) = (BodyBudget::new(32 * MIB), ["busy", "other"].map(User::named));
-    let crowd: Vec<Reader> = (0..63).map(|_| Reader::join(&budget, busy)).collect();
-    let reader = Reader::join(&budget, other);
-    let spans: Vec<Hold> = std::iter::from_fn(|| budget.take_span(busy, MIB)).collect();
-    assert_eq!((spans.len(), reader.share_bytes()), (13, 8 * MIB));
-    assert!(crowd[0].share_bytes() < MIB && budget.take_span(other, 3 * MIB).is_some());
 }

@@ -3,7 +3,6 @@
 use crate::admission::Intent;
 use crate::body::byte_span::ByteSpan;
 use crate::body::encryption::Opening;
-use crate::body::flow::BodyKind;
 use crate::body::memory::Hold;
 use crate::commit::condition::Condition;
 use crate::link::coordination::context::Link;
@@ -22,6 +21,7 @@ use crate::store::object_body::{ObjectBody, Source};
 use crate::store::object_key;
 use bytes::Bytes;
 use openlake_drive::{Ballot, Head, WriteId};
+use openlake_qos::Direction;
 use openlake_remote::Parts;
 use std::collections::BTreeMap;
 use std::ops::{Range, RangeInclusive};
@@ -93,7 +93,7 @@ async fn check_parts(link: &Link, key: &Bytes, stub: &Head, id: &UploadId<'_>, s
         return Ok(());
     };
     let metadata = link.open_upload(key, stub, id).await?;
-    let place = link.coordinator().admit(BodyKind::Download, MIN_READER_BYTES).await?;
+    let place = link.coordinator().admit(Direction::Download, MIN_READER_BYTES).await?;
     let mut body = open_parts(link, (key, stub), (stored, &metadata), 0..stub.size, place).await?;
     while let Some(bytes) = body.next().await.transpose()? {
         link.coordinator().runtime.bulk_turn().await;

@@ -1,7 +1,6 @@
 //! A client's read of a linked bucket: from the drives, from parts as they are fetched, or straight from the remote.
 
 use crate::admission::Intent;
-use crate::body::flow::BodyKind;
 use crate::body::memory::Hold;
 use crate::error::{Pending, StoreError};
 use crate::link::coordination::context::{Context, Link};
@@ -27,6 +26,7 @@ use bytes::Bytes;
 use futures_channel::oneshot;
 use openlake_drive::{Ballot, Head, Kind};
 use openlake_encryption::encrypted_length;
+use openlake_qos::Direction;
 use openlake_remote::Parts;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -169,7 +169,7 @@ impl Reader {
         let store = &self.context.store;
         let operation = store.operation(self.bucket, &self.key, Intent::Read).await?;
         let needed = MIN_READER_BYTES + needed_to_store(&operation, encrypted_length(self.end - first));
-        self.memory = Some(store.coordinator.admit(BodyKind::Download, needed).await?);
+        self.memory = Some(store.coordinator.admit(Direction::Download, needed).await?);
         Ok(ObjectBody::empty())
     }
 
@@ -234,7 +234,7 @@ impl Reader {
 
     async fn admit(&self, length: u64) -> Result<Hold, StoreError> {
         let bytes = if self.memory.is_some() { 0 } else { length.min(MIN_READER_BYTES) };
-        self.context.store.coordinator.admit(BodyKind::Download, bytes).await
+        self.context.store.coordinator.admit(Direction::Download, bytes).await
     }
 
     /// `Superseded`: the key has another record, as it has after the fetch of a small object.

@@ -12,6 +12,7 @@ use crate::set::calls::Calls;
 use crate::set::operation::Operation;
 use crate::set::slot_mask::{SlotMask, bit, count};
 use crate::write::standby::{Standby, Withheld};
+use crate::write::upload_memory::UploadMemory;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::{Either, pending, select};
@@ -89,11 +90,18 @@ impl Lanes {
     }
 
     /// The next piece of the body, checked against its length. `None` at its end, and from then on.
-    pub async fn receive(&mut self, body: &mut dyn Body) -> Result<Option<Bytes>, StoreError> {
+    pub async fn receive(&mut self, body: &mut dyn Body, memory: Option<&mut UploadMemory<'_>>) -> Result<Option<Bytes>, StoreError> {
         if self.has_ended {
             return Ok(None);
         }
-        let next = self.while_sending(body.next()).await?.map_err(StoreError::Body)?;
+        let (next, received_bytes) = (body.next(), self.received);
+        let next = async {
+            match memory.filter(|memory| memory.hold.is_running()) {
+                Some(memory) => memory.await_client(received_bytes, next).await,
+                None => Ok(next.await),
+            }
+        };
+        let next = self.while_sending(next).await??.map_err(StoreError::Body)?;
         self.received += next.as_ref().map_or(0, Bytes::len) as u64;
         self.has_ended = next.is_none();
         let length = body.length();
@@ -197,9 +205,7 @@ impl Lanes {
         if let Some(pacing) = pacing {
             pacing.await;
         }
-        let coordinator = &self.operation.coordinator;
-        let has_memory = memory.resume(&coordinator.runtime, coordinator.deadline).await;
-        has_memory.then_some(()).ok_or(StoreError::Busy)
+        memory.resume(&self.operation.coordinator.runtime).await
     }
 
     /// Waits for the body. Meanwhile it polls the requests, so that they progress, and sends the batch when it is due.

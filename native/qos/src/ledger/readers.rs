@@ -1,12 +1,12 @@
 //! Divides the memory for spans equally among the users who read, and a user's part among its readers.
 
-use foldhash::HashMap;
-use openlake_qos::User;
+use crate::user::User;
+use std::collections::BTreeMap;
 
 /// The readers of one core, and the memory of their spans.
 #[derive(Default)]
 pub(super) struct Readers {
-    by_user: HashMap<User, OfUser>,
+    by_user: BTreeMap<User, OfUser>,
     span_bytes: usize,
 }
 
