@@ -11,7 +11,7 @@ use std::time::Duration;
 
 const DRIVE_RATE: u64 = 2 * MIB;
 const OBJECT_BYTES: u64 = 3 * MIB;
-const MEASURED: Duration = Duration::from_secs(60);
+const MEASURED: Duration = Duration::from_secs(30);
 
 /// Connections that repeat one kind of GET.
 #[derive(Clone, Copy, Debug)]

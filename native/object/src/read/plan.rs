@@ -16,6 +16,9 @@ use std::time::Duration;
 /// Where doing without a slot costs more than one call, it gets this multiple of the hedge delay.
 pub(crate) const STRAGGLER_FACTOR: u32 = 4;
 
+/// The first rounds of a burst may all wait in queues that no answer has shown yet.
+const FIRST_ROUNDS_DELAY: Duration = Duration::from_secs(1);
+
 /// The answers that a round is after.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Goal {
@@ -101,9 +104,6 @@ impl Plan {
     /// The slots that were asked, and have neither answered nor failed.
     pub fn awaited(&self) -> SlotMask {
         self.timely | self.late
-    }
-    pub fn sent(&self) -> Instant {
-        self.sent
     }
     pub fn slowest(&self) -> Option<Duration> {
         self.slowest
@@ -224,11 +224,18 @@ impl Plan {
         let (delay, usual, peers) = (conditions.hedge_delay(), conditions.usual_time(), self.slowest.unwrap_or_default());
         let straggler_delay = (delay * STRAGGLER_FACTOR).max(USUAL_PAUSE);
         let quiet = if dispensable.is_straggler { straggler_delay } else { delay };
-        let overdue = self.changed.after(quiet.max(peers / 2)).max(self.sent.after(usual * 2));
-        // If several slots are silent and none has answered, the load or this node is the likelier cause.
+        // The queues of sound drives differ by several times. Waiting for a longer one is cheaper than a call to each of the others.
+        let calls_per_slot = (dispensable.calls / count(dispensable.slots)) as u32;
+        let overdue = self
+            .changed
+            .after(quiet.max(peers / 2))
+            .max(self.sent.after(usual * calls_per_slot.max(2)));
+        // Without an answer to compare with, the load or this node is the likelier cause. That of a head says nothing about a slice.
         let least = match self.slowest {
-            None if count(dispensable.slots) > 1 => MAX_HEDGE_DELAY,
-            _ => straggler_delay.min(MAX_HEDGE_DELAY),
+            None if usual.is_zero() => FIRST_ROUNDS_DELAY,
+            Some(_) if usual.is_zero() && calls_per_slot > 1 => FIRST_ROUNDS_DELAY,
+            None => MAX_HEDGE_DELAY,
+            Some(_) => straggler_delay.min(MAX_HEDGE_DELAY),
         };
         (overdue, overdue.max(self.sent.after(least.max(usual * 4).max(peers * 2))))
     }

@@ -76,8 +76,7 @@ pub(crate) struct Round {
     weight: Weight,
     /// The slots of which a call has failed.
     failed: SlotMask,
-    /// The hedge delay, and the usual time.
-    times: OnceCell<(Duration, Duration)>,
+    hedge_delay: OnceCell<Duration>,
     watch: Watch,
     began: Instant,
     /// The rounds that were ahead of it, if it counts toward its user's backlog.
@@ -164,16 +163,16 @@ impl Round {
             },
             weight,
             failed: 0,
-            times: OnceCell::new(),
+            hedge_delay: OnceCell::new(),
             watch: Watch::default(),
             began,
             ahead: is_watched.then(|| coordinator.read_load.borrow_mut().begin(operation.set().id, operation.user())),
         }
     }
 
-    /// Waits so long for a late slot, whatever the set's latency is.
+    /// Waits at least so long for a late slot.
     pub fn set_hedge_delay(&mut self, delay: Duration) {
-        self.times = OnceCell::from((delay, Duration::ZERO));
+        self.hedge_delay = OnceCell::from(delay);
     }
 
     /// Runs until the plan is done, or the operation's time is up.
@@ -215,11 +214,11 @@ impl Round {
             return Step::Wait;
         }
         loop {
-            let (operation, times, weight) = (&*self.requests.operation, &self.times, self.weight);
+            let (operation, hedge_delay, weight) = (&*self.requests.operation, &self.hedge_delay, self.weight);
             let known = Known {
                 operation,
                 reading,
-                times,
+                hedge_delay,
                 weight,
             };
             let budget = is_budgeted(operation).then_some(&operation.coordinator.hedge_budget);
@@ -268,7 +267,7 @@ impl Round {
             operation.deadline.note_grant_wait();
             granting.last.set(operation.coordinator.runtime.now());
         }
-        let was_held_back = granting.last.get() > self.plan.sent();
+        let was_held_back = granting.last.get() > self.watch.began;
         self.plan.note_sent(granting.last.get());
         match event {
             Event::Idle(_) if was_held_back => Event::Alarm,
@@ -326,19 +325,8 @@ impl Drop for Round {
 struct Known<'round> {
     operation: &'round Operation,
     reading: &'round dyn Reading,
-    times: &'round OnceCell<(Duration, Duration)>,
+    hedge_delay: &'round OnceCell<Duration>,
     weight: Weight,
-}
-
-impl Known<'_> {
-    fn times(&self) -> (Duration, Duration) {
-        let (operation, coordinator) = (self.operation, &self.operation.coordinator);
-        *self.times.get_or_init(|| {
-            let load = coordinator.read_load.borrow();
-            let usual = load.usual_time(operation.set().id, self.weight.kind(), coordinator.runtime.now());
-            (operation.hedge_delay(), usual)
-        })
-    }
 }
 
 impl Conditions for Known<'_> {
@@ -346,10 +334,15 @@ impl Conditions for Known<'_> {
         self.reading.order()
     }
     fn hedge_delay(&self) -> Duration {
-        self.times().0
+        *self.hedge_delay.get_or_init(|| self.operation.hedge_delay())
     }
     fn usual_time(&self) -> Duration {
-        self.times().1
+        // It grows while the rounds of a burst wait.
+        let (coordinator, set) = (&self.operation.coordinator, self.operation.set().id);
+        coordinator
+            .read_load
+            .borrow()
+            .usual_time(set, self.weight.kind(), coordinator.runtime.now())
     }
     fn affords(&self, calls: usize) -> bool {
         let budget = &self.operation.coordinator.hedge_budget;

@@ -60,7 +60,7 @@ impl Version {
     }
 
     /// A wide set spreads its small reads over the parity drives. But reconstructing every stripe of a long read would cost a tenth more,
-    /// and a single block many times more.
+    /// and part of a stripe many times more.
     pub(super) fn holders_to_ask(&self) -> SlotMask {
         let is_wide = self.head.coding.data > MAX_DATA_SHARDS;
         self.holders | if is_wide { self.unheard } else { 0 }

@@ -3,7 +3,7 @@
 use crate::body::stripe::shards_needed;
 use crate::read::round::{Reading, Requests};
 use crate::read::version::{ReadError, Version};
-use crate::set::slot_mask::{SlotMask, bit, mask_of};
+use crate::set::slot_mask::{SlotMask, bit, count, mask_of};
 use crate::set::slot_order::SlotOrder;
 use bytes::Bytes;
 use openlake_drive::{Answer, Block, ShardBytes};
@@ -72,7 +72,7 @@ impl Version {
             return Ok(blocks);
         }
         let have = mask_of((0..).zip(&stripe.have).filter_map(|(slot, block)| block.as_ref().map(|_| slot)));
-        let holders = match wanted.is_power_of_two() && stripe.asked == 0 {
+        let holders = match count(wanted) < needed && stripe.asked == 0 {
             _ if self.head.coding.replicated => 0,
             true => self.holders_to_ask(),
             false => self.holders,

@@ -14,28 +14,35 @@ use openlake_io::Instant;
 use std::rc::Rc;
 use std::task::{Context, Poll, ready};
 
-/// The comparison that is running, if any.
 #[derive(Default)]
-pub(super) struct Watch(Option<LocalBoxFuture<'static, SlotMask>>);
+pub(super) struct Watch {
+    comparison: Option<LocalBoxFuture<'static, SlotMask>>,
+    /// When the last comparison began.
+    pub began: Instant,
+}
 
 impl Watch {
-    /// Begins a comparison once the calls of a round have waited for long enough. Returns when to call it again.
+    /// Begins a comparison once a round has waited for long enough, also for grants. Returns when to call it again.
     pub fn tend(&mut self, operation: &Rc<Operation>, plan: &Plan, began: Instant) -> Instant {
         let coordinator = &operation.coordinator;
-        let due = plan.sent().after(coordinator.deadline / 16);
-        if self.0.is_none() && coordinator.runtime.now() < due {
+        let (now, due) = (coordinator.runtime.now(), began.after(coordinator.deadline / 16));
+        if now < due {
             return due;
         }
-        self.0
-            .get_or_insert_with(|| idle_slots(operation.clone(), plan.awaited(), began).boxed_local());
+        if self.comparison.is_none() {
+            self.comparison = Some(idle_slots(operation.clone(), plan.awaited(), began).boxed_local());
+            self.began = now;
+        }
         Instant(u64::MAX)
     }
 
     /// The slots that the comparison has found idle.
     pub fn poll(&mut self, context: &mut Context<'_>) -> Poll<SlotMask> {
-        let Some(comparison) = &mut self.0 else { return Poll::Pending };
+        let Some(comparison) = &mut self.comparison else {
+            return Poll::Pending;
+        };
         let idle = ready!(comparison.poll_unpin(context));
-        self.0 = None;
+        self.comparison = None;
         Poll::Ready(idle)
     }
 }

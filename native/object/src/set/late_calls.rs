@@ -44,6 +44,8 @@ struct Score {
     value: u8,
     /// When it becomes a suspicion if it stays high.
     due: Instant,
+    /// How long the slot took for its last answer, and when that came.
+    last: Option<(Duration, Instant)>,
 }
 
 /// The calls of one kind to one set.
@@ -61,9 +63,14 @@ pub(crate) struct LateCalls(HashMap<u32, [Series; 4]>);
 impl LateCalls {
     /// Returns whether to report the slot.
     pub fn note(&mut self, call: EndedCall, now: Instant) -> bool {
-        let series = &mut self.0.entry(call.slot.set).or_default()[call.kind as usize];
+        let of_set = self.0.entry(call.slot.set).or_default();
         let least = if call.is_answered { MIN_LATE } else { MIN_ABANDONED };
-        let is_late = call.duration > least.max(series.median * LATE_FACTOR);
+        // Calls of every kind share a drive with its bulk reads.
+        let is_queueing = |kind: CallKind| of_set[kind as usize].are_others_queueing(call.slot.slot, now);
+        let is_late = call.duration > least.max(of_set[call.kind as usize].median * LATE_FACTOR)
+            && !is_queueing(call.kind)
+            && !is_queueing(CallKind::BulkRead);
+        let series = &mut of_set[call.kind as usize];
         if call.is_answered {
             series.follow(call.duration);
         } else if !is_late {
@@ -73,6 +80,7 @@ impl LateCalls {
         let Some(score) = series.scores.get_mut(usize::from(call.slot.slot)) else {
             return false;
         };
+        score.last = call.is_answered.then_some((call.duration, now)).or(score.last);
         if !is_late {
             score.value = score.value.saturating_sub(1);
             return false;
@@ -93,6 +101,14 @@ impl LateCalls {
 }
 
 impl Series {
+    /// Whether most other slots take long too. They would be idle beside a slow member, and probes would add to their queues.
+    fn are_others_queueing(&self, slot: u8, now: Instant) -> bool {
+        let others = (0..).zip(&self.scores).filter(|(other, _)| *other != slot);
+        let times = others.filter_map(|(_, score)| score.last);
+        let is_queueing = |(time, at): (Duration, Instant)| time >= VERY_LATE && now.since(at) <= REPORT_INTERVAL + time;
+        times.map(|last| if is_queueing(last) { 1 } else { -1 }).sum::<i32>() > 0
+    }
+
     fn follow(&mut self, duration: Duration) {
         let step = self.median / 16 + Duration::from_nanos(100);
         self.median = match self.median {
@@ -128,6 +144,12 @@ mod tests {
     #[test]
     fn a_slot_is_reported_although_hedges_overtake_its_calls() {
         assert_eq!(reported(|slot, at_ms| (slot != 5 || at_ms % 190 == 0).then_some(1)), [5]);
+    }
+
+    #[test]
+    fn a_longer_queue_among_saturated_drives_reports_nothing() {
+        assert_eq!(reported(|slot, _| Some(if slot == 5 { 5_000 } else { 200 })), [0; 0]);
+        assert_eq!(reported(|slot, _| Some(if slot == 5 { 5_000 } else { 20 })), [5]);
     }
 
     #[test]

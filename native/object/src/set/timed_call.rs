@@ -2,7 +2,7 @@
 
 use crate::set::coordinator::Coordinator;
 use crate::set::late_calls::{CallKind, EndedCall};
-use openlake_drive::{Answer, Request, Shard};
+use openlake_drive::{Answer, Request, Shard, Want};
 use openlake_io::Instant;
 use openlake_peer::{CallError, SlotId};
 
@@ -24,6 +24,11 @@ impl<'core> TimedCall<'core> {
     /// `slots`: how many its set has. `None` for requests whose time depends on other requests, or on the keys of the drive.
     pub fn begin(coordinator: &'core Coordinator, (slot, slots): (SlotId, usize), request: &Request) -> Option<TimedCall<'core>> {
         let kind = match request {
+            // Its drive reads a whole block.
+            Request::Read {
+                want: Want::Slice(slice) | Want::GuessedSlice(slice),
+                ..
+            } if slice.length > 0 => CallKind::BulkRead,
             Request::Read { .. } => CallKind::SmallRead,
             Request::Blocks { .. } | Request::ReadMany { .. } | Request::Slices { .. } => CallKind::BulkRead,
             Request::Accept { record, .. } if matches!(record.shard, Shard::Inline(_) | Shard::None) => CallKind::SmallWrite,

@@ -51,6 +51,7 @@ impl Investigation<'_> {
         );
         for turn in self.coordinator.node as usize.. {
             let round = match self.round(&light, turn).await {
+                Some(round) if round.are_others_queueing() => Some(round),
                 Some(round) if !round.seems_late() || round.probe < VERY_SLOW => self.round(&full, turn).await,
                 late_or_down => late_or_down,
             };
@@ -113,6 +114,7 @@ impl Investigation<'_> {
             Either::Right(((), probe)) => join(probe, probe_others()).await,
         };
         let mut round = Round {
+            bytes: chunk.len() as u64,
             probe: probe?,
             others: times.into_iter().flatten().collect(),
             ..Round::default()

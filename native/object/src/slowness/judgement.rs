@@ -17,6 +17,7 @@ const RECOVERY: Duration = Duration::from_secs(30);
 const RECOVERY_AFTER_RELAPSE: Duration = Duration::from_secs(90);
 /// A slot that answers no probe for so long is down, not slow.
 const MAX_SILENCE: Duration = Duration::from_secs(20);
+const QUEUEING: Duration = Duration::from_millis(100);
 /// Less work than this, in bytes per second, explains no delay.
 const MIN_BUSY_WORK: u64 = 32 << 20;
 
@@ -35,6 +36,8 @@ pub(super) struct Load {
 /// A probe of the suspect, and those of other drives at the same moment.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Round {
+    /// What each drive wrote, and read again.
+    pub bytes: u64,
     pub probe: Duration,
     pub others: Vec<Duration>,
     /// `None`: its node did not report in time.
@@ -77,7 +80,8 @@ impl Round {
         if self.probe <= (usual * (LATE_FACTOR / 2)).max(usual + LATE_MARGIN / 2) {
             return Finding::Prompt;
         }
-        if !self.seems_late() || self.is_busier(|load| load.node_work) || self.is_busier(|load| load.drive_work) {
+        let is_busy = self.is_busier(|load| load.node_work) || self.is_busier(|load| load.drive_work) || self.is_saturated();
+        if !self.seems_late() || is_busy {
             return Finding::Unclear;
         }
         Finding::Late(SlowEvidence {
@@ -90,6 +94,19 @@ impl Round {
     fn is_busier(&self, work: fn(&Load) -> u64) -> bool {
         let usual = median(self.other_loads.iter().map(work)).unwrap_or(0);
         self.load.is_some_and(|load| work(&load) > MIN_BUSY_WORK.max(2 * usual))
+    }
+
+    /// Whether the probe has waited in a drive that works at least half as fast as the others have shown that they can.
+    fn is_saturated(&self) -> bool {
+        let least_work = self.other_loads.iter().map(|load| load.drive_work).min().unwrap_or(0);
+        let work = self.load.map_or(0, |load| load.drive_work.saturating_sub(least_work));
+        let usual_us = median(self.other_loads.iter().map(|load| load.drive_probe_us)).unwrap_or(0);
+        self.cause() == SlowCause::Drive && work.saturating_mul(usual_us) / 1_000_000 > self.bytes
+    }
+
+    /// Whether the others have such queues that a larger probe would only lengthen them.
+    pub fn are_others_queueing(&self) -> bool {
+        self.usual().is_some_and(|usual| usual >= QUEUEING)
     }
 
     fn cause(&self) -> SlowCause {

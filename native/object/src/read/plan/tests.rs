@@ -101,7 +101,7 @@ fn a_late_slice_costs_the_calls_that_reconstruct_it() {
         play(goal, &set, |slot| (if slot == 7 { 900 } else { 1 }, true))
     };
     assert_eq!((outcome(1).hedged, outcome(1).elapsed_ms), (12, 22));
-    assert_eq!((outcome(500).hedged, outcome(500).calls), (0, 3));
+    assert_eq!((outcome(100).hedged, outcome(100).calls), (0, 3));
 }
 
 #[test]

@@ -11,6 +11,7 @@ fn round(probe_ms: u64, others_ms: [u64; 3], load: Load, other_work: u64) -> Rou
         ..Load::default()
     };
     Round {
+        bytes: 32 << 10,
         probe: Duration::from_millis(probe_ms),
         others: others_ms.map(Duration::from_millis).into(),
         load: Some(load),
@@ -45,6 +46,20 @@ fn a_probe_is_late_only_against_the_others_at_like_load() {
         assert!(cause(&round(90, [2, 2, 3], busy, 400 * MIB)).is_some());
     }
     assert!(cause(&round(90, [2, 2, 3], working(MIB, MIB), 0)).is_some());
+}
+
+#[test]
+fn a_drive_with_a_queue_is_slow_only_if_it_works_at_a_lower_rate_than_the_others_can() {
+    let queueing = Load {
+        drive_probe_us: 900_000,
+        ..working(2 * MIB, 2 * MIB)
+    };
+    let beside = |drive_probe_us| {
+        let mut round = round(900, [32; 3], queueing, 0);
+        round.other_loads.iter_mut().for_each(|load| load.drive_probe_us = drive_probe_us);
+        cause(&round)
+    };
+    assert_eq!([beside(31_000), beside(3_000)], [None, Some(SlowCause::Drive)]);
 }
 
 #[test]
