@@ -14,6 +14,7 @@ pub(crate) mod degraded_reads;
 pub(crate) mod destination;
 pub(crate) mod drive_queues;
 pub(crate) mod grants;
+pub(crate) mod handoff_status;
 pub(crate) mod hedge_budget;
 pub(crate) mod hints;
 pub(crate) mod key_queue;

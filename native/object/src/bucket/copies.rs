@@ -5,6 +5,7 @@
 //! set does not answer.
 
 pub(crate) mod copy;
+pub(crate) mod earlier;
 mod epochs;
 mod held;
 pub(crate) mod place;

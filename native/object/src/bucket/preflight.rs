@@ -1,5 +1,6 @@
 //! Refuses a change that could not be completed, before anything of it is stored (protocol.md, "Copies of records").
 
+use crate::bucket::copies::earlier::await_earlier_unreadable;
 use crate::bucket::copies::place::{COPIES_PREFIX, copy_sets, home_of};
 use crate::bucket::reserved::at_home;
 use crate::error::StoreError;
@@ -21,7 +22,8 @@ pub(crate) async fn check_change(coordinator: &Rc<Coordinator>, records: &[&str]
     checks.await.map(drop)
 }
 
-/// Checks that the home set of each record accepts writes, and one of the sets with its copies.
+/// Checks that the home set of each record accepts writes, and one of the sets with its copies, and that no copies remain
+/// readable which a change would miss.
 pub(crate) async fn check_records(coordinator: &Rc<Coordinator>, records: &[&str]) -> Result<(), StoreError> {
     let layout = coordinator.slots.layout();
     // In a cluster of one set, the first write of the change is the check.
@@ -32,7 +34,8 @@ pub(crate) async fn check_records(coordinator: &Rc<Coordinator>, records: &[&str
         let any_copy = check_copies(coordinator, &layout, name);
         try_join(at_home(coordinator, name, check_set), any_copy)
     });
-    try_join_all(checks).await.map(drop)
+    try_join_all(checks).await?;
+    await_earlier_unreadable(coordinator).await
 }
 
 async fn check_copies(coordinator: &Rc<Coordinator>, layout: &Arc<ClusterLayout>, name: &str) -> Result<(), StoreError> {

@@ -4,7 +4,7 @@ use crate::cluster::handoff_record::{StoredHandoff, read_handoff, write_handoff}
 use crate::rebalance::mover::{Mover, has_finished, is_complete};
 use crate::rebalance::running_move::RunningMove;
 use crate::rebalance::status::{Halt, SOURCE_UNAVAILABLE, STUCK, WAITING_FOR_NODES};
-use crate::rebalance::targets::ask_drives;
+use crate::set::handoff_status::{ask_drives, count_entered};
 use crate::set::routing::Routing;
 use futures_util::future::{join_all, try_join_all};
 use openlake_drive::mutation::{Mutation, is_on};
@@ -224,7 +224,7 @@ impl Mover {
     async fn check_entered(&self, layout: &Arc<ClusterLayout>, set: u32) -> Result<(), Halt> {
         let operation = self.set_operation(layout, set)?;
         let (needed, epoch) = (operation.quorum.write(), layout.placements.epoch);
-        let had = ask_drives(&operation, None, needed, |status| status.epoch >= epoch).await.len();
+        let had = count_entered(&operation, epoch).await;
         if had < needed {
             return Err(waiting(format!(
                 "{had} drives of set {set} have entered placement epoch {epoch}, {needed} needed"

@@ -1,17 +1,14 @@
-//! Asks the drives of a set for their handoff status, and checks that targets can take more.
+//! Checks that the targets of a move can take more.
 
 use crate::body::stripe::geometry_of;
 use crate::rebalance::mover::Mover;
 use crate::rebalance::running_move::RunningMove;
 use crate::rebalance::status::{Halt, TARGET_DEGRADED, TARGET_FULL};
+use crate::set::handoff_status::ask_drives;
 use crate::set::operation::Operation;
-use futures_channel::oneshot;
-use futures_util::StreamExt;
 use futures_util::future::try_join_all;
-use futures_util::stream::FuturesUnordered;
-use openlake_drive::{Answer, HandoffState, HandoffStatus, Head, Key, Request};
+use openlake_drive::{Head, Key};
 use openlake_peer::SlotId;
-use std::rc::Rc;
 
 /// The rest of a drive is left to clients.
 const FULL_PERCENT: u128 = 90;
@@ -21,38 +18,6 @@ const RECORD_BYTES: u64 = 512;
 /// What a copy of a version takes on each drive of a set.
 fn shard_bytes(set: &Operation, key: &Key, head: &Head) -> u64 {
     geometry_of(set.coding_of_copy(key, head), head.payload_size).shard_length(0)
-}
-
-/// Sends `Handoff` to all slots, and returns the statuses that `counts` accepts. Once it has `enough`, it waits only briefly for more.
-pub(super) async fn ask_drives(
-    set: &Rc<Operation>,
-    state: Option<&HandoffState>,
-    enough: usize,
-    counts: impl Fn(&HandoffStatus) -> bool,
-) -> Vec<(u8, HandoffStatus)> {
-    let runtime = &set.coordinator.runtime;
-    let mut pending = FuturesUnordered::new();
-    for slot in set.slots() {
-        let state = state.map(|state| Box::new(state.clone()));
-        let (call, (sender, receiver)) = (set.call(slot, Request::Handoff { state }), oneshot::channel());
-        // A slow drive still gets the state after the caller has gone on.
-        runtime.spawn(async move {
-            let _ = sender.send((slot, call.await));
-        });
-        pending.push(receiver);
-    }
-    let mut statuses = Vec::new();
-    loop {
-        let reply = match statuses.len() < enough {
-            true => pending.next().await,
-            false => runtime.timeout(set.hedge_delay(), pending.next()).await.ok().flatten(),
-        };
-        match reply {
-            Some(Ok((slot, Ok(Answer::Handoff(status))))) if counts(&status) => statuses.push((slot, status)),
-            Some(_) => {}
-            None => return statuses,
-        }
-    }
 }
 
 impl Mover {

@@ -85,6 +85,8 @@ pub(crate) struct Coordinator {
     pub deadline: Duration,
     pub slot_health: SlotHealth,
     pub routing: RefCell<Routing>,
+    /// A placement epoch that enough sets have entered, so that the copies of earlier ones cannot be read.
+    pub entered_epoch: Cell<u32>,
     pub key_queue: KeyQueue,
     pub hints: Hints,
     pub body_budget: Rc<BodyBudget>,
@@ -128,6 +130,7 @@ impl Coordinator {
             deadline: options.deadline,
             slot_health: SlotHealth::new(runtime, options.slow_members),
             routing: RefCell::default(),
+            entered_epoch: Cell::default(),
             key_queue: KeyQueue::default(),
             hints: Hints::default(),
             hedge_budget: HedgeBudget::default(),

@@ -1,6 +1,6 @@
-//! A set is written off during or after a move (rebalancing.md, "A lost set").
+//! A set fails as a move begins, or is written off during or after a move (rebalancing.md, "A lost set").
 
-use super::{LIMIT, answered, check_records, fill, name, on, separate_sets, write_off};
+use super::{BUCKETS, LIMIT, answered, check_records, fill, name, on, read, separate_sets, write, write_off};
 use bytes::Bytes;
 use openlake_io::SimOptions;
 use openlake_object::{Condition, PutTarget, RebalanceOptions, RebalanceStatus, SignerView, StoreError};
@@ -161,5 +161,53 @@ fn a_decommission_ends_after_a_source_or_a_target_was_written_off() {
         scene.take(&[pace(false, Some(200_000)), Step::Decommission { pool: 0 }]);
         scene.pause_midway([0, 1]);
         scene.lose(lost, &finishing());
+    }
+}
+
+#[test]
+fn a_node_with_the_earlier_layout_misses_no_change_that_was_acknowledged_as_a_move_began() {
+    const STALE_NODE: usize = 4;
+    for do_sets_enter in [false, true] {
+        let mut cluster = Cluster::new(11, (separate_sets(2), 1), SimOptions::default(), History::default());
+        let interceptor = cluster.intercept();
+        cluster.allow_replacements();
+        cluster.start_all();
+        assert!(cluster.wait_until_serving(LIMIT), "{:?}", cluster.joining());
+        cluster.end_bootstrap();
+        cluster.run_for(Duration::from_secs(10));
+        let (revoked, operator) = (on(&mut cluster, 0, fill), Operator::new(200, Random::new(11)));
+        let mut scene = Scene {
+            cluster,
+            operator,
+            revoked,
+            bucket: 0,
+        };
+        scene.take(&[pace(true, None), Step::Join(separate_sets(1))]);
+        let earlier = scene.cluster.serving(STALE_NODE).expect("it serves").mesh.layout();
+        // No set enters an epoch that a running node lacks.
+        if !do_sets_enter {
+            interceptor.keep_layout(STALE_NODE as u32, earlier.clone());
+        }
+        let weight = scene.cluster.layout().sets[0].weight;
+        scene.take(&[Step::Grow { pool: 1, weight }]);
+        let cluster = &mut scene.cluster;
+        cluster.run_for(Duration::from_secs(5));
+        interceptor.keep_layout(STALE_NODE as u32, earlier);
+
+        let change = |number| {
+            on(cluster, 0, async move |store| {
+                write(&store, &name(number), Some("changed")).await.is_ok()
+            })
+        };
+        let acknowledged: Vec<bool> = (0..BUCKETS).map(change).collect();
+        (0..4).for_each(|node| cluster.kill(node));
+        for (number, is_acknowledged) in acknowledged.iter().enumerate() {
+            let found = on(cluster, STALE_NODE, async move |store| read(&store, &name(number)).await);
+            assert!(
+                found.is_err() || (found == Ok(Some("changed".to_owned()))) == *is_acknowledged,
+                "{number}"
+            );
+        }
+        assert_eq!(acknowledged, [do_sets_enter; BUCKETS]);
     }
 }

@@ -1,6 +1,7 @@
 //! Brings the copies of a record up to date.
 
 use crate::bucket::copies::copy::Source;
+use crate::bucket::copies::earlier::check_earlier_unreadable;
 use crate::bucket::copies::place::{copies_of, home_of};
 use crate::bucket::reserved::{StoredRecord, at_home, read_stored};
 use crate::commit::condition::Condition;
@@ -17,9 +18,11 @@ use std::rc::Rc;
 /// How often a copy is read again because another writer was first.
 const MAX_RACES: u32 = 16;
 
-/// Returns once at least one copy is as new as the record was when this was called.
+/// Returns once at least one copy is as new as the record was when this was called, and no older one can be read alone.
 pub(crate) async fn update_copies(coordinator: &Rc<Coordinator>, name: &str) -> Result<(), StoreError> {
     let results = without_requester(update_each_copy(coordinator, name)).await?;
+    // The layout may have changed since the preflight check.
+    without_requester(check_earlier_unreadable(coordinator)).await?;
     match results.iter().any(Result::is_ok) {
         true => Ok(()),
         false => results.into_iter().collect(),
