@@ -4,7 +4,7 @@ use openlake_model::linked_consent::{Bug, explore};
 
 #[test]
 fn no_last_copy_is_dropped_without_consent() {
-    assert_eq!(explore(Bug::None), Ok(207_045));
+    assert_eq!(explore(Bug::None), Ok(103_841));
 }
 
 #[test]

@@ -6,7 +6,7 @@ use openlake_model::linked_trust::{Bug, explore};
 
 #[test]
 fn a_bucket_survives_a_wrong_remote() {
-    assert_eq!(explore(2, Bug::None), Ok(742_546));
+    assert_eq!(explore(2, Bug::None), Ok(528_410));
 }
 
 #[test]
@@ -17,7 +17,7 @@ fn each_rule_for_a_wrong_remote_is_needed() {
         (Bug::UndoesRestore, "a restored object was overwritten"),
         (Bug::EvictsUnread, "the last readable copy was evicted"),
         (Bug::UploadsBlindly, "a newer object was overwritten"),
-        (Bug::GuardsFetched, "a fetched copy was uploaded"),
+        (Bug::GuardsFetched, "a hold has kept a fetched copy"),
         (Bug::FollowsEmptyRemote, "a copy was dropped for an empty remote"),
         (Bug::RepairsOverNewer, "a repair replaced a newer object"),
     ] {

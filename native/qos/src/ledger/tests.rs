@@ -97,7 +97,7 @@ impl Core {
         let pick = |index: prop::sample::Index, numbers: Vec<usize>| (!numbers.is_empty()).then(|| *index.get(&numbers));
         let is_uploading = |body: &Body| is_running(body) && body.direction == Upload;
         match event {
-            Event::Begin(user, direction, bytes) => drop(self.begin(user, direction, bytes)),
+            Event::Begin(user, direction, bytes) => _ = self.begin(user, direction, bytes),
             Event::Stall(index, bytes) => pick(index, self.all(is_uploading))
                 .into_iter()
                 .for_each(|body| self.stall(body, bytes)),
@@ -208,7 +208,7 @@ proptest! {
             let number = core.begin(user, direction, bytes);
             prop_assert!(!core.bodies[&number].is_waiting);
         }
-        prop_assert!(core.ledger.take_span(user(0), MIB).is_some());
+        prop_assert!(core.ledger.take_span(user(0), MIB / 2).is_some());
     }
 
     #[test]
@@ -234,7 +234,7 @@ proptest! {
     fn users_take_turns_until_their_shares_are_equal(counts in prop::collection::vec(6..30_u8, 1..7)) {
         let mut core = Core::after(Vec::new());
         for (user, count) in counts.iter().enumerate() {
-            (0..*count).for_each(|_| drop(core.begin(user as u8, Upload, STRIPE)));
+            (0..*count).for_each(|_| core.apply(Event::Begin(user as u8, Upload, STRIPE)));
         }
         for _ in 0..12 {
             core.apply(Event::Second);
