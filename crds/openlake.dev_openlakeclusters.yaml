@@ -489,7 +489,7 @@ spec:
                       type: string
                       pattern: ^[0-9]+(([.][0-9]+)? ?[kKmMgGtTpP][iI]?| ?)[bB]?$
                       maxLength: 20
-                      description: Bytes that cache buckets may write to each drive in a day, such as `4TB`. Defaults to no limit.
+                      description: Bytes that cache buckets may write to each drive in a day, such as `4TB`, or `"0"` for no limit. Defaults to half of its capacity, and at least 500 GB.
                     discard:
                       type: string
                       enum:
