@@ -114,6 +114,7 @@ impl<Ticket, Token> Ledger<Ticket, Token> {
             flow,
             bytes: self.counted_need(bytes),
             is_next: !self.has_waiters(),
+            has_run: false,
         };
         let entry = request.take(&mut self.pool, &self.waiting, &self.stalls)?;
         Some(self.run(flow, entry))
@@ -173,8 +174,13 @@ impl<Ticket, Token> Ledger<Ticket, Token> {
             if has_given_up(&waiter.ticket) {
                 return Some((flow, None));
             }
-            let bytes = bytes as usize;
-            if let Some(entry) = (Request { flow, bytes, is_next }).take(&mut self.pool, &self.waiting, &self.stalls) {
+            let request = Request {
+                flow,
+                bytes: bytes as usize,
+                is_next,
+                has_run: waiter.has_run,
+            };
+            if let Some(entry) = request.take(&mut self.pool, &self.waiting, &self.stalls) {
                 return Some((flow, Some(entry)));
             }
             is_next &= flow.1 == Class::Small || is_stalling(flow, &self.stalls);
@@ -289,18 +295,25 @@ struct Request {
     bytes: usize,
     /// No large body is ahead of it.
     is_next: bool,
+    has_run: bool,
 }
 
 impl Request {
     /// A user with stalled uploads gets no lent memory. So a user who is alone never has more uploads than can run together.
     fn take<Item, Token>(self, pool: &mut Pool, holdings: &FairQueue<Flow, Item>, stalls: &Stalls<Token>) -> Option<Entry> {
-        let Request { flow, bytes, is_next } = self;
+        let Request {
+            flow,
+            bytes,
+            is_next,
+            has_run,
+        } = self;
         let Class::Large(direction) = flow.1 else {
             return pool.take(bytes, pool.left);
         };
         let lent_bytes = if is_stalling(flow, stalls) { stalls.lent_bytes() } else { 0 };
         let room = pool.common_bytes().saturating_sub(lent_bytes);
-        let may_borrow = direction == Direction::Download && flow.0 != User::NODE;
+        // The node's own work can be refused, unless it has begun.
+        let may_borrow = direction == Direction::Download && (flow.0 != User::NODE || has_run);
         let common = is_next.then(|| pool.take(bytes, room)).flatten();
         common.or_else(|| may_borrow.then(|| pool.borrow(bytes, holdings.held(flow) as usize)).flatten())
     }

@@ -9,6 +9,9 @@ use std::time::Duration;
 /// A time says nothing about later rounds once the set has been idle for this long, and for twice that time.
 const MIN_VALID: Duration = Duration::from_secs(1);
 
+/// Fewer rounds say little about the queues, which are then mostly those of other cores.
+const MIN_SAMPLE: u32 = 16;
+
 /// Heads bypass a drive's queue, so their times are kept apart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum ReadKind {
@@ -76,7 +79,8 @@ impl ReadLoad {
     /// short time predicts no long one, because most of it may not be spent in a queue.
     pub fn is_overloaded(&self, set: u32, user: User, limit: Duration) -> bool {
         self.backlogs.get(&(set, user)).is_some_and(|backlog| {
-            backlog.last_time > limit / 2 && backlog.last_time * (backlog.rounds + 1) > limit * (backlog.last_ahead + 1)
+            let is_long = backlog.last_time > if backlog.rounds < MIN_SAMPLE { limit * 3 / 4 } else { limit / 2 };
+            is_long && backlog.last_time * (backlog.rounds + 1) > limit * (backlog.last_ahead + 1)
         })
     }
 }
