@@ -152,7 +152,9 @@ impl<'operation> Caller<'operation> {
             Some(blocks) => self.await_turn(id, blocks).await,
             None => None,
         };
-        let limit = match self.is_watched {
+        // A slow member that heals needs longer for its blocks than any client would wait.
+        let is_healing = self.urgency == Urgency::Healing && matches!(request, Request::Blocks { .. });
+        let limit = match self.is_watched || is_healing && coordinator.slot_health.slow_members().may_have_any() {
             true => self.time_left(),
             false => self.target().timeout(request, coordinator.deadline, self.time_left()),
         };

@@ -22,6 +22,8 @@ const PROBE_BLOCKS: usize = 4;
 const LIGHT_PROBE_BYTES: usize = 32 << 10;
 /// A light probe that takes less proves nothing.
 const VERY_SLOW: Duration = Duration::from_millis(40);
+/// A starved node has just answered, so a probe that followed at once would find it running.
+const PAUSE_BEFORE_FULL: Duration = Duration::from_millis(20);
 const TIMEOUT: Duration = Duration::from_secs(1);
 /// A probe that is prompt whatever the others take has returned by then, and needs none.
 const HEAD_START: Duration = Duration::from_millis(5);
@@ -52,7 +54,10 @@ impl Investigation<'_> {
         for turn in self.coordinator.node as usize.. {
             let round = match self.round(&light, turn).await {
                 Some(round) if round.are_others_queueing() => Some(round),
-                Some(round) if !round.seems_late() || round.probe < VERY_SLOW => self.round(&full, turn).await,
+                Some(round) if !round.seems_late() || round.probe < VERY_SLOW => {
+                    runtime.sleep(PAUSE_BEFORE_FULL).await;
+                    self.round(&full, turn).await
+                }
                 late_or_down => late_or_down,
             };
             let judgement = case.note(round.as_ref().map(Round::finding), runtime.now());
