@@ -4,6 +4,7 @@
  * The API server validated it on admission, but with the rules of the release that was installed then.
  */
 import type { Problem } from '../../../node/config/check.ts';
+import { headerProblems } from '../../../node/config/remote-headers.ts';
 import { canonicalJson } from '../../../node/text/json.ts';
 import type { ClusterSpec, OpenLakeCluster } from '../../api/cluster.ts';
 import { MAX_SPEC_LENGTH } from '../../api/status.ts';
@@ -30,8 +31,7 @@ export function checkResource(draft: Draft): OpenLakeCluster | undefined {
   const isStarted = pods.length > 0 || children.some(({ kind }) => kind === 'DaemonSet');
   if (inEffect.conflicts.length > 0 && !isStarted) return undefined;
   draft.conflicts = inEffect.conflicts;
-  const text = canonicalJson(inEffect.written);
-  if (!isRefused) draft.status.lastValidSpec = text.length <= MAX_SPEC_LENGTH ? text : undefined;
+  if (!isRefused) draft.status.lastValidSpec = recordOf(inEffect.written, inEffect.resource.spec);
   const resource = withoutRefusedRules(inEffect.resource, inEffect.unknown);
   draft.status.spec = resource.spec;
   const earlier = cluster.status.members === undefined ? whyEarlierPodsMustEnd(draft.snapshot, resource) : undefined;
@@ -44,6 +44,12 @@ export function checkResource(draft: Draft): OpenLakeCluster | undefined {
   if (missing === undefined) return resource;
   draft.findings.SpecValid = missing;
   return undefined;
+}
+
+/** Undefined if the status cannot have it. The value of a refused header may be a key. */
+function recordOf(written: unknown, { remotes = [] }: ClusterSpec): string | undefined {
+  const text = canonicalJson(written);
+  return text.length <= MAX_SPEC_LENGTH && remotes.every(({ headers }) => headerProblems(headers).length === 0) ? text : undefined;
 }
 
 /** A pool that only a refused spec has is Pending, or the API server would not let anybody remove it again. */
