@@ -1,3 +1,5 @@
+//! Plays rounds against slots that answer after given times.
+
 use super::*;
 use proptest::prelude::*;
 
