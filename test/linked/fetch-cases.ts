@@ -52,7 +52,7 @@ export function fetchCases(linked: LinkedCluster): void {
 
   void test('a download in ranges does not join a cached part to those of a later version', async () => {
     const [older, newer] = [randomBytes(LARGE_BYTES), randomBytes(LARGE_BYTES)];
-    const pair = await Pair.create(linked, 'ranges', { large: older });
+    const pair = await Pair.create(linked, 'later-parts', { large: older });
     await pair.link('ReadOnly');
     const start = async (headers = {}) => (await pair.local.must('GET', 'large', { headers: { range: 'bytes=0-99', ...headers } })).body;
     const etag = await pair.local.header('large', 'etag');
