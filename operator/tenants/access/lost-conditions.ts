@@ -8,8 +8,8 @@ const hasCondition = ({ Condition }: JsonStatement): boolean => Object.keys(Cond
 /** Why the statements `wanted` must not replace the stored ones, if so. */
 export function lostCondition(wanted: readonly JsonStatement[], previous: readonly JsonStatement[]): string | undefined {
   const before = previous.filter(isPublic);
-  const isOpened = ({ Condition: _, ...statement }: JsonStatement): boolean =>
-    before.some((one) => hasCondition(one) && one['Sid'] === statement['Sid'] && covers(statement, one)) &&
+  const isOpened = (statement: JsonStatement): boolean =>
+    before.some((one) => hasCondition(one) && one['Sid'] === statement['Sid'] && covers({ ...statement, Condition: undefined }, one)) &&
     !before.some((one) => !hasCondition(one) && covers(one, statement));
   const index = wanted.findIndex((statement) => isPublic(statement) && !hasCondition(statement) && isOpened(statement));
   if (index === -1) return undefined;

@@ -50,11 +50,12 @@ test('an unknown field in another part of the spec does not keep a namespace fro
   assert.ok(writes.includes('/api/v1/namespaces/vision'));
 });
 
+const recordedFor = (uid: string) => {
+  const annotations = { [RETAINED_BUCKETS]: JSON.stringify({ vision: { uid, buckets: ['data', 'models'] } }) };
+  return apiServerWith({ spec: { allowedNamespaces: { from: 'All' } }, metadata: { annotations } });
+};
+
 test('the retained buckets of an earlier namespace pass to a new one only with --adopt-buckets', async () => {
-  const recordedFor = (uid: string) => {
-    const annotations = { [RETAINED_BUCKETS]: JSON.stringify({ vision: { uid, buckets: ['data', 'models'] } }) };
-    return apiServerWith({ spec: { allowedNamespaces: { from: 'All' } }, metadata: { annotations } });
-  };
   const { enable, writes } = recordedFor('earlier');
   await assert.rejects(enable(), { message: /had the buckets data, models\..*--adopt-buckets$/ });
   assert.deepEqual(writes, []);

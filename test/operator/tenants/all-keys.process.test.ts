@@ -10,6 +10,7 @@ import { bucket, type RunningTenants, runTenants } from './running-tenants.ts';
 const expiration = { days: 7 };
 const ALL = { filter: { allKeys: true }, expiration };
 const LOGS = { filter: { prefix: 'logs/' }, expiration };
+const withFilter = (filter: object): object => ({ lifecycle: [{ filter: { ...filter, objectSizeGreaterThan: 9 }, expiration }] });
 
 describe('absent restrictions', () => {
   let tenants: RunningTenants;
@@ -53,7 +54,6 @@ describe('absent restrictions', () => {
 
   test('a rule that loses its prefix stays as it was, until it says allKeys', async () => {
     const place = bucket('team', 'widened');
-    const withFilter = (filter: object): object => ({ lifecycle: [{ filter: { ...filter, objectSizeGreaterThan: 9 }, expiration }] });
     const prefixes = async (): Promise<unknown> =>
       parseResponse(await readSetting(tenants.storage, place.name, 'lifecycle')).texts('Prefix');
     await tenants.apply(place, withFilter({ prefix: 'tmp/' }));
