@@ -315,7 +315,11 @@ impl Request {
         // The node's own work can be refused, unless it has begun.
         let may_borrow = direction == Direction::Download && (flow.0 != User::NODE || has_run);
         let common = is_next.then(|| pool.take(bytes, room)).flatten();
-        common.or_else(|| may_borrow.then(|| pool.borrow(bytes, holdings.held(flow) as usize)).flatten())
+        common.or_else(|| {
+            may_borrow
+                .then(|| pool.borrow(bytes, holdings.held(flow) as usize, has_run))
+                .flatten()
+        })
     }
 }
 

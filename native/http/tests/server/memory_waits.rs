@@ -73,6 +73,15 @@ fn a_wait_is_charged_to_memory_in_a_copy_a_refused_get_and_a_resumed_download() 
         let mut client = node.start_download("/bucket/k").await;
         node.runtime.sleep(60 * SECOND).await;
         let _held = exhaust_memory(&node).await;
+        // Small bodies take what is kept for resumed downloads too, for a while.
+        let (mut small, runtime) = (Vec::new(), node.runtime.clone());
+        while let Ok(memory) = node.store.hold_memory_briefly(64 << 10).await {
+            small.push(memory);
+        }
+        node.runtime.spawn(async move {
+            runtime.sleep(5 * SECOND).await;
+            drop(small);
+        });
         assert_eq!(client.read(false).await.body.len(), 8 << 20);
         assert_charged_to_memory(&node, "GetObject", 200, 4 * SECOND).await;
     });

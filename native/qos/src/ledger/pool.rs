@@ -70,11 +70,13 @@ impl Pool {
         })
     }
 
-    /// Takes the need of a download from the readers' reserve. Its flow may hold half of that, and a quarter stays for spans.
-    pub fn borrow(&mut self, bytes: usize, held_by_flow: usize) -> Option<Entry> {
+    /// Takes the need of a download from the readers' reserve. Its flow may hold half of that, and a quarter stays for spans and for
+    /// downloads that have run, because those cannot be refused any more.
+    pub fn borrow(&mut self, bytes: usize, held_by_flow: usize, has_run: bool) -> Option<Entry> {
         let reserve = self.readers_reserve();
+        let limit = if has_run { reserve } else { reserve / 4 * 3 };
         let holds_little = held_by_flow == 0 || held_by_flow + bytes <= reserve / 2;
-        if !holds_little || self.borrowed + bytes > reserve / 4 * 3 {
+        if !holds_little || self.borrowed + bytes > limit {
             return None;
         }
         let entry = self.take(bytes, self.left.saturating_sub(self.kept_for_small()))?;

@@ -319,3 +319,14 @@ fn many_readers_of_one_user_leave_spans_to_another() {
     assert_eq!((spans, ledger.share_of_reader(other)), (13, 8 * MIB));
     assert!(ledger.share_of_reader(busy) < MIB && ledger.take_span(other, 3 * MIB).is_some());
 }
+
+#[test]
+fn a_download_that_has_begun_goes_on_when_new_bodies_get_nothing() {
+    let mut core = Core::after(Vec::new());
+    let paused = core.begin(0, Download, PIECE);
+    core.suspend(paused);
+    (1..100).for_each(|user| core.apply(Event::Begin(user, Download, PIECE)));
+    let last = core.begun;
+    core.go_on(paused);
+    assert_eq!([paused, last].map(|number| core.bodies[&number].is_waiting), [false, true]);
+}
